@@ -7,12 +7,12 @@ import { isSparedKey } from '../../lib/reserved-prefix.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { GatedRequest, MachineHost, RequestGate } from '../../raft/machine-service.ts';
 import { pollUntil, Waiters, type WaitLimits } from '../../raft/waiting.ts';
-import type { ItemTable } from './item-table.ts';
 import { EXPIRING_WEIGHT_MAX, type KeyExpiry } from './key-expiry.ts';
-import type { KeyTimer, KeyTimers, Moment } from './key-timers.ts';
+import type { KeyTimer, Moment } from './key-timers.ts';
 import { parseKvCommand, startsLikePut, tryParseOnlyQuery } from './kv-command.ts';
 import { normalizeCommand } from './normalize-command.ts';
 import { listAccesses, type ParsedRequest } from './operations.ts';
+import type { TimedTable } from './timed-table.ts';
 import { UnappliedDeadlines } from './unapplied-deadlines.ts';
 
 /** Members are greeted every second, and each answer has a clock. */
@@ -21,8 +21,7 @@ const CLOCK_WAIT_MS = 2_000;
 export interface ExpiryGateDeps
   extends Pick<MachineHost, 'core' | 'clock' | 'waitUntilApplied' | 'createNotLeaderError'> {
   readonly expiry: KeyExpiry;
-  getTable(): Pick<ItemTable, 'findTimer' | 'listKeys'>;
-  getTimers(): KeyTimers;
+  readonly table: TimedTable;
 }
 
 export class ExpiryGate implements RequestGate {
@@ -38,13 +37,14 @@ export class ExpiryGate implements RequestGate {
   }
 
   holds(request: GatedRequest): boolean {
-    const { core, expiry, getTimers } = this.#deps;
+    const { core, expiry, table } = this.#deps;
     if (isBytes(request) && startsLikePut(request)) return false;
     // A new leader knows neither all deadlines yet, nor the level that makes a TTL one.
     if (core.role === 'leader' && !expiry.isActive) return true;
-    if (getTimers().isEmpty && this.#unapplied.isEmpty) return false;
+    if (!table.isComplete) return true;
+    if (table.timers.isEmpty && this.#unapplied.isEmpty) return false;
     const moment = this.#readLatestMoment();
-    if (!getTimers().mayHaveDue(moment) && !this.#unapplied.hasDue(moment)) return false;
+    if (!table.timers.mayHaveDue(moment) && !this.#unapplied.hasDue(moment)) return false;
     return this.#seesDueKey(parseRequest(request), moment);
   }
 
@@ -89,10 +89,11 @@ export class ExpiryGate implements RequestGate {
   }
 
   async #expireFor(requests: readonly ParsedRequest[], limits: WaitLimits, isWaiting: () => boolean): Promise<void> {
-    const { core, clock, expiry, waitUntilApplied, getTimers, createNotLeaderError } = this.#deps;
+    const { core, clock, expiry, waitUntilApplied, table, createNotLeaderError } = this.#deps;
     const term = core.currentTerm;
     const isLeading = () => core.role === 'leader' && core.currentTerm === term;
     if (isLeading()) await waitUntilApplied(core.termStartIndex, limits, { canForward: true });
+    await pollUntil(clock, () => table.isComplete || !isWaiting(), Number.POSITIVE_INFINITY);
     if (!hasMajority(expiry.readClocks()) && this.#seesDueKey(requests, this.#readLatestMoment()))
       await pollUntil(clock, () => hasMajority(expiry.readClocks()) || !isLeading(), CLOCK_WAIT_MS);
     // The time stands still from here on, or a list beside steady expiries would never be answered.
@@ -100,7 +101,7 @@ export class ExpiryGate implements RequestGate {
     await this.#unapplied.findDue(requests, moment);
     while (isWaiting()) {
       if (!isLeading()) throw createNotLeaderError();
-      const { timers } = getTimers().select(this.#listDueTimers(requests, moment), EXPIRING_WEIGHT_MAX);
+      const { timers } = table.timers.select(this.#listDueTimers(requests, moment), EXPIRING_WEIGHT_MAX);
       if (timers.size === 0) return;
       await expiry.expire(timers);
     }
@@ -108,7 +109,7 @@ export class ExpiryGate implements RequestGate {
 
   /** Yields the due timers of the keys that the requests could see. */
   *#listDueTimers(requests: readonly ParsedRequest[], moment: Moment): Generator<KeyTimer> {
-    const table = this.#deps.getTable();
+    const table = this.#deps.table.items;
     for (const request of requests)
       for (const access of listAccesses(request)) {
         const timer = access.type === 'key' ? table.findTimer(access.name) : undefined;
@@ -119,7 +120,7 @@ export class ExpiryGate implements RequestGate {
 
   /** Looks as far as the page of a list reaches, or else as far as a prefix can be deleted. */
   *#listDueUnder(prefix: string, request: ParsedRequest, moment: Moment): Generator<KeyTimer> {
-    const table = this.#deps.getTable();
+    const table = this.#deps.table.items;
     const page = request.op === 'list' ? request : undefined;
     let liveKeyCount = 0;
     for (const key of table.listKeys(prefix, page?.after ?? prefix)) {

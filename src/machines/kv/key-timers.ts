@@ -38,6 +38,8 @@ export class KeyTimer {
   delayMs = 0;
   /** The proposal to expire the key, while it is under way. */
   expiry: Promise<unknown> | undefined = undefined;
+  /** Whether a subclass of the store has kept the key in spite of its expiry. Asking again would flood the log. */
+  isDeclined = false;
 
   constructor(key: string, deadline: Deadline, nowMs: number) {
     this.key = key;
@@ -52,6 +54,7 @@ export class KeyTimer {
   /** While a majority says that the deadline is ahead, the backstop allows for a monotonic clock that runs fast. */
   isDue({ nowMs, passedMs, notPassedMs }: Moment): boolean {
     const { atMs, ttlMs = 0 } = this.deadline;
+    if (this.isDeclined) return false;
     return atMs <= passedMs || this.backstopMs + (atMs > notPassedMs ? SLEW_MAX * ttlMs : 0) <= nowMs;
   }
 }
@@ -90,8 +93,8 @@ export class KeyTimers {
   }
 
   remove(timer: KeyTimer): void {
-    if (timer.expiry === undefined) this.#dequeue(timer);
-    else this.#endExpiry(timer);
+    if (timer.expiry !== undefined) this.#endExpiry(timer);
+    else if (!timer.isDeclined) this.#dequeue(timer);
   }
 
   /** False if no key is due. Takes no search. */
@@ -123,15 +126,22 @@ export class KeyTimers {
     return { timers, hasMore: false };
   }
 
-  /** If the proposal ends without having deleted or rewritten a key, its timer waits again. */
+  /** If the proposal fails, each timer whose key is still there waits again. */
   beginExpiry(timers: readonly KeyTimer[], proposal: Promise<unknown>): void {
-    const expiry = proposal.finally(() => {
-      for (const timer of timers) {
-        if (timer.expiry === undefined) continue;
-        this.#endExpiry(timer);
-        this.#enqueue(timer);
-      }
-    });
+    const endRemaining = () => {
+      const remaining = timers.filter((timer) => timer.expiry !== undefined);
+      for (const timer of remaining) this.#endExpiry(timer);
+      return remaining;
+    };
+    const expiry = proposal.then(
+      () => {
+        for (const timer of endRemaining()) timer.isDeclined = true;
+      },
+      (error: unknown) => {
+        for (const timer of endRemaining()) this.#enqueue(timer);
+        throw error;
+      },
+    );
     for (const timer of timers) {
       this.#dequeue(timer);
       timer.expiry = expiry;
