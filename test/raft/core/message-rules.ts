@@ -50,6 +50,7 @@ class NodeModel {
   /** The peers that have found its data complete, with their voters. Null if it needs no such confirmation. */
   readonly confirmations: Map<NodeId, VoterGroups | undefined> | null;
   /** All else belongs to the current term. */
+  leaderId: NodeId | null = null;
   leaderContactMs = Number.NEGATIVE_INFINITY;
   isTransferTarget = false;
   readonly preVotes = new Set<NodeId>();
@@ -70,6 +71,7 @@ class NodeModel {
 
   enterTerm(term: number): void {
     this.term = term;
+    this.leaderId = null;
     this.leaderContactMs = Number.NEGATIVE_INFINITY;
     this.isTransferTarget = false;
     for (const each of [this.preVotes, this.votes, this.followers]) each.clear();
@@ -92,6 +94,8 @@ export class MessageRules {
     } else if (input.type === 'compared') {
       if (input.finding === 'outdated') model.isOutdated = true;
       else model.confirmations?.set(input.by, input.voters ?? model.confirmations.get(input.by));
+    } else if (input.type === 'peerExited') {
+      if (input.peer === model.leaderId) model.leaderContactMs = Number.NEGATIVE_INFINITY;
     } else if (input.type === 'receive' && !isRequest(input.message))
       this.#noteResponse(model, input.from, input.message);
   }
@@ -167,6 +171,7 @@ export class MessageRules {
     check(!isOutdatedLeader, `Abstention: ${node.id} is ${model.role}, although its data is outdated`);
     if (received !== undefined && 'leaderId' in received && received.type !== 'timeoutNow' && received.term === term) {
       check(model.role === 'follower', `Figure 2: ${node.id} stays ${model.role} beside the leader of its term`);
+      model.leaderId = received.leaderId;
       model.leaderContactMs = model.nowMs;
     }
     for (const { to, message } of [...effects.sendBeforePersist, ...effects.sendAfterPersist]) {
