@@ -136,6 +136,7 @@ class Forger {
     const snapshot = { clusterId: 'cluster', index, term: getTermAt(log, index) ?? term(0), timeMs: 0, configuration };
     return pick<Input>(prng, [
       { type: 'readIndex', readIds: [1] },
+      { type: 'peerExited', peer: pick(prng, [this.#core.leaderId ?? to, to]) },
       { type: 'transferLeadership', transferId: 1, target: to },
       { type: 'lost', to, requestId: pick(prng, [0, ...(peers.get(to)?.flights.keys() ?? [])]) },
       { type: 'snapshotSaved', snapshot, coveredThrough: index },
