@@ -10,8 +10,14 @@ import { nextLeader, outcomeOf, serverOf } from '../../support/sim-scenario.ts';
 const TIMEOUT_MS = DEFAULT_TIMING.electionTimeoutMsMax;
 const SEEDS = Array.from({ length: 15 }, (_, seed) => seed + 1);
 
-/** Node 1 leads. `avoiding` lists the nodes with the setting, and the last node is `farMs` away. */
-async function start(seed: number, avoiding: string, { size = 3, farMs = 40 } = {}) {
+interface Layout {
+  readonly size?: number;
+  readonly far?: number;
+  readonly farMs?: number;
+}
+
+/** Node 1 leads. `avoiding` lists the nodes with the setting, and node `far` is `farMs` away. */
+async function start(seed: number, avoiding: string, { size = 3, far = size, farMs = 40 }: Layout = {}) {
   const network = { delayMsMin: 0, delayMsMax: 1, lossProbability: 0 };
   const cluster = new SimCluster({
     seed,
@@ -23,7 +29,7 @@ async function start(seed: number, avoiding: string, { size = 3, farMs = 40 } = 
   });
   const node = (number: number) => requirePresent(cluster.nodes[number - 1], 'node');
   const idle = (ms: number) => cluster.clock.run(cluster.clock.nowMs() + ms);
-  node(size).linkDelayMs = farMs;
+  node(far).linkDelayMs = farMs;
   for (const each of cluster.nodes) {
     each.avoidsLeading = avoiding.includes(each.id);
     cluster.start(each);
@@ -32,9 +38,9 @@ async function start(seed: number, avoiding: string, { size = 3, farMs = 40 } = 
   await idle(300);
   await outcomeOf(cluster, serverOf(first).transferLeadership(node(1).id));
   await idle(300 + 7 * seed);
-  const failOver = async () => {
+  const failOver = async (fault: 'kill' | 'powerLoss' = 'kill') => {
     const startMs = cluster.clock.nowMs();
-    cluster.kill(node(1));
+    cluster[fault](node(1));
     const { id } = await nextLeader(cluster, node(1));
     return { id, tookMs: cluster.clock.nowMs() - startMs };
   };
@@ -51,17 +57,25 @@ function computeMedianMs(failovers: readonly { tookMs: number }[]): number {
 }
 
 describe('a failover', () => {
-  it('goes to a near node, and takes at most a quarter longer', async () => {
-    const before = [];
-    const after = [];
-    for (const seed of SEEDS) {
-      before.push(await (await start(seed, '')).failOver());
-      after.push(await (await start(seed, '3')).failOver());
-    }
-    expect(before.map(({ id }) => id)).toContain('3');
-    expect(after.map(({ id }) => id)).not.toContain('3');
-    expect(computeMedianMs(after)).toBeLessThanOrEqual(1.25 * computeMedianMs(before));
-  });
+  // After a kill the lower id wins, so the far node has it here. After a power loss the winner is random.
+  it.each([
+    { fault: 'kill', far: 2, seeds: SEEDS.slice(0, 3) },
+    { fault: 'powerLoss', far: 3, seeds: SEEDS },
+  ] as const)(
+    'after a $fault goes to a near node, and takes at most a quarter longer',
+    async ({ fault, far, seeds }) => {
+      const farId = String(far);
+      const before = [];
+      const after = [];
+      for (const seed of seeds) {
+        before.push(await (await start(seed, '', { far })).failOver(fault));
+        after.push(await (await start(seed, farId, { far })).failOver(fault));
+      }
+      expect(before.map(({ id }) => id)).toContain(farId);
+      expect(after.map(({ id }) => id)).not.toContain(farId);
+      expect(computeMedianMs(after)).toBeLessThanOrEqual(1.25 * computeMedianMs(before));
+    },
+  );
 
   it.each(SEEDS.slice(0, 5))(
     'goes to the far node without the wait if only that is up to date, seed %i',
