@@ -1,13 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import { scaled, seeds } from '../../support/scale.ts';
 import { type WalkResult, walk } from './walk.ts';
-import { FAULTS, FEATURES, namePair } from './walk-coverage.ts';
+import { FAULTS, FEATURES, namePair, SITUATIONS } from './walk-coverage.ts';
 
 const STEPS = 600;
 const BATCH = 1_000;
 const WALKS = scaled(1_000, 20_000);
 /** In each batch, any two faults or features must meet in so many walks. */
 const MEETINGS_MIN = 5;
+/** In each batch, so many walks must reach each situation. */
+const VISITS_MIN = 50;
 const SEED = process.env.SEED;
 
 /** Walks once; a failure names its seed, and the one command that shows it again. */
@@ -47,6 +49,10 @@ describe.skipIf(SEED !== undefined)('random walks over a cluster with every faul
       const allPairs = topics.flatMap((a, i) => topics.slice(i + 1).map((b) => namePair(a, b)));
       const countMeetings = (pair: string) => walks.filter(({ pairs }) => pairs.has(pair)).length;
       expect(allPairs.filter((pair) => countMeetings(pair) < MEETINGS_MIN)).toEqual([]);
+      for (const situation of SITUATIONS) {
+        const visits = walks.filter(({ situations }) => situations.has(situation)).length;
+        expect(visits, situation).toBeGreaterThanOrEqual(VISITS_MIN);
+      }
     }, 600_000);
   }
 

@@ -42,6 +42,8 @@ export const TOPIC_ACTIONS: Readonly<Record<Topic, readonly WeightedAction[]>> =
     [1, crashOne],
     [2, crashBusy],
     [2, bounce],
+    [1, crashLeader],
+    [3, deliverLateHint],
   ],
   'slow writes': [
     [2, stallDisk],
@@ -65,6 +67,7 @@ export const TOPIC_ACTIONS: Readonly<Record<Topic, readonly WeightedAction[]>> =
     [2, wipe],
     [6, rejoin],
   ],
+  'false hints': [[5, hintFalsely]],
   transfers: [[8, transfer]],
   joint: [[8, changeVoters]],
   learners: [[6, changeLearners]],
@@ -209,9 +212,48 @@ function bounce(world: World): void {
   world.box.restart(id);
 }
 
-function crash({ box, prng, coverage }: World, id: NodeId): void {
-  if (box.node(id).isUp) coverage.record('crashes');
+function crashLeader(world: World): void {
+  crash(world, pickTarget(world));
+}
+
+/** A killed process hangs up, and a power loss does not. */
+function crash(world: World, id: NodeId): void {
+  const { box, prng, coverage } = world;
+  if (!box.node(id).isUp) return;
+  coverage.record('crashes');
   box.crash(id, pick(prng, TORN));
+  if (nextChance(prng, 0.7)) hangUp(world, id);
+}
+
+/** The hint usually follows the peer's last messages, and not all nodes get it at the same time. */
+function hangUp(world: World, peer: NodeId): void {
+  const { box, prng, lateHints } = world;
+  const findNext = () => box.wire.findIndex(({ from }) => from === peer);
+  if (nextChance(prng, 0.7)) while (findNext() !== -1) box.deliver(findNext());
+  for (const { id } of listUpNodes(world)) {
+    if (box.isConnected(peer, id) && nextChance(prng, 0.8)) hint(world, id, peer);
+    else lateHints.push({ to: id, peer });
+  }
+}
+
+function deliverLateHint(world: World): void {
+  for (const { to, peer } of world.lateHints.splice(0, nextInteger(world.prng, 1, 3))) hint(world, to, peer);
+}
+
+/** One node, some or all are told that a peer has exited, whether it runs or not. */
+function hintFalsely(world: World): void {
+  const { prng, ids } = world;
+  const [peer, chance] = [pickTarget(world), pick(prng, [0.3, 0.6, 1])];
+  for (const id of ids) if (id !== peer && nextChance(prng, chance)) hint(world, id, peer);
+}
+
+function hint({ box, coverage }: World, id: NodeId, peer: NodeId): void {
+  const { isUp, core } = box.node(id);
+  if (isUp && core.leaderId === peer) {
+    if (box.node(peer).isUp) coverage.record('false hints');
+    else coverage.situations.add('a follower learns that its leader has exited');
+  }
+  box.input(id, { type: 'peerExited', peer });
 }
 
 function stallDisk(world: World): void {

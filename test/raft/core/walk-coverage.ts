@@ -1,12 +1,33 @@
 // Counts which faults and features have really met in a random walk. Choosing both for a walk would prove nothing.
 
 import type { Effects } from '../../../src/raft/core/effects.ts';
+import { hasLeaderJustExited } from '../../../src/raft/core/extensions/leader-exit.ts';
+import type { Input } from '../../../src/raft/core/inputs.ts';
 import { decodeConfigurationEntry } from '../../../src/raft/model/entry.ts';
+import type { SandboxNode } from './sandbox.ts';
 
-export const FAULTS = ['loss', 'delay', 'crashes', 'slow writes', 'pending writes', 'damage', 'wipes'] as const;
+export const FAULTS = [
+  'loss',
+  'delay',
+  'crashes',
+  'slow writes',
+  'pending writes',
+  'damage',
+  'wipes',
+  'false hints',
+] as const;
 export const FEATURES = ['transfers', 'joint', 'learners', 'reads', 'snapshots', 'truncations'] as const;
 
 export type Topic = (typeof FAULTS)[number] | (typeof FEATURES)[number];
+
+/** States that take several steps in the right order, so that a meeting of two topics does not imply them. */
+export const SITUATIONS = [
+  'a follower learns that its leader has exited',
+  'a node refuses a worse candidate',
+  'a node wins an election after an exit',
+] as const;
+
+export type Situation = (typeof SITUATIONS)[number];
 
 /** Two things meet if they happen within so many actions of a walk. */
 const MEETING_ACTIONS = 10;
@@ -17,11 +38,13 @@ export function namePair(a: Topic, b: Topic): string {
 
 export class Coverage {
   readonly pairs = new Set<string>();
+  readonly situations = new Set<Situation>();
   /** The number of the walk's current action. */
   action = 0;
   /** How often something has begun that a fault or another feature could disturb. */
   milestones = 0;
   readonly #lastActions = new Map<Topic, number>();
+  #isVoteAfterExit = false;
 
   record(topic: Topic): void {
     if (this.#lastActions.get(topic) === this.action) return;
@@ -30,8 +53,18 @@ export class Coverage {
       if (other !== topic && this.action - action <= MEETING_ACTIONS) this.pairs.add(namePair(topic, other));
   }
 
+  /** Call this before the node takes the input. */
+  recordInput({ core }: SandboxNode, input: Input): void {
+    const isVote = input.type === 'receive' && input.message.type === 'requestVoteResponse';
+    this.#isVoteAfterExit = isVote && hasLeaderJustExited(core);
+  }
+
   recordEffects({ persist, sendBeforePersist, outcomes, events }: Effects): void {
     if (events.some(({ type }) => type === 'role')) this.milestones++;
+    if (this.#isVoteAfterExit && events.some((event) => event.type === 'role' && event.role === 'leader'))
+      this.situations.add('a node wins an election after an exit');
+    if (events.some((event) => event.type === 'voteRefused' && event.reason === 'outranked'))
+      this.situations.add('a node refuses a worse candidate');
     if (outcomes.some(({ type }) => type === 'readReady')) this.record('reads');
     if (sendBeforePersist.some(({ message }) => message.type === 'timeoutNow')) this.#recordMilestone('transfers');
     if (persist === null) return;

@@ -21,6 +21,8 @@ export interface World {
   readonly victim: NodeId | undefined;
   /** Messages that arrive much later, unless their receiver or sender is wiped first. */
   readonly delayed: InTransit[];
+  /** Exits that a node has not noticed yet. The peer may be running again by the time it does. */
+  readonly lateHints: { readonly to: NodeId; readonly peer: NodeId }[];
   /** Nodes whose disk finishes nothing until the stall ends. */
   readonly stalled: Set<NodeId>;
   readonly withLostFiles: Set<NodeId>;
@@ -49,7 +51,10 @@ export function createWorld(seed: number, note?: (line: string) => void): World 
     remembersPeers: true,
     seed: String(seed),
     observer: {
-      receives: (node, input) => invariants.receives(node, input),
+      receives: (node, input) => {
+        invariants.receives(node, input);
+        coverage.recordInput(node, input);
+      },
       stepped: (node, effects, isWaiting) => {
         if (note !== undefined) for (const line of describeEffects(node.id, effects, isWaiting)) note(line);
         invariants.stepped(node, effects);
@@ -61,7 +66,7 @@ export function createWorld(seed: number, note?: (line: string) => void): World 
     },
   });
   const victim = hasVictim ? pick(prng, initial) : undefined;
-  const faults = { delayed: [], stalled: new Set<NodeId>(), withLostFiles: new Set<NodeId>() };
+  const faults = { delayed: [], lateHints: [], stalled: new Set<NodeId>(), withLostFiles: new Set<NodeId>() };
   const world: World = { box, invariants, coverage, prng, ids, topics, victim, ...faults, proposals: 0 };
   if (nextChance(prng, 0.7)) for (const [id, durable] of randomPast(prng, initial)) box.given(id, durable);
   // The tail that a past has left on one node would otherwise be gone after the first election.
