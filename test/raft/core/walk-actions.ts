@@ -2,6 +2,7 @@
 
 import { nextChance, nextInteger } from '../../../src/lib/prng.ts';
 import { isConfirmedByRequest } from '../../../src/raft/core/extensions/reads.ts';
+import { hasCommittedInOwnTerm } from '../../../src/raft/core/state.ts';
 import { logIndex, type NodeId } from '../../../src/raft/model/brands.ts';
 import { getVoterGroups } from '../../../src/raft/model/configuration.ts';
 import type { Torn } from './disk.ts';
@@ -79,11 +80,13 @@ export const TOPIC_ACTIONS: Readonly<Record<Topic, readonly WeightedAction[]>> =
     [12, takeSnapshot],
     [8, finishSnapshot],
     [3, leaveBehind],
+    [1, overtakeWrites],
   ],
   truncations: [[6, strandLeader]],
 };
 
 const WIRE_MAX = 80;
+const RUN_STEPS_MAX = 100;
 const TORN: readonly Torn[] = ['nothing', 'hard-state', 'truncation', 'first-entry'];
 
 function deliverSome({ box, prng }: World): void {
@@ -427,6 +430,40 @@ function leaveBehind(world: World): void {
     box.endSnapshot(id);
   }
   mend(world);
+}
+
+/**
+ * A leader is replaced while it writes entries that nobody else has, and gets its successor's snapshot before the write
+ * ends. Chance alone rarely gets there: a node that writes cannot reject entries, and so cannot ask for the snapshot.
+ */
+function overtakeWrites(world: World): void {
+  const { box, prng } = world;
+  const old = listLeaders(world).at(0);
+  if (old === undefined || old.core.configuration.voters.length < 3) return;
+  mend(world);
+  box.isolated.add(old.id);
+  const wasDiskHeld = old.isDiskHeld;
+  old.isDiskHeld = true;
+  for (let count = nextInteger(prng, 1, 4); count > 0; count--) proposeAt(world, old.id);
+  const findSuccessor = () => listLeaders(world).find(({ id, core }) => id !== old.id && hasCommittedInOwnTerm(core));
+  for (const id of world.ids) if (id !== old.id) tick(world, id, 100);
+  runUntil(world, () => findSuccessor() !== undefined);
+  mend(world);
+  const successor = findSuccessor();
+  if (successor !== undefined) {
+    box.beginSnapshot(successor.id);
+    box.endSnapshot(successor.id);
+    runUntil(world, () => old.incoming !== null);
+    box.finishSnapshot(old.id);
+  }
+  if (!wasDiskHeld) finishWrites(world, old);
+}
+
+function runUntil(world: World, isDone: () => boolean): void {
+  for (let count = 0; count < RUN_STEPS_MAX && !isDone(); count++) {
+    if (world.box.wire.length > 0) world.box.deliver(0);
+    else tickAll(world);
+  }
 }
 
 function finishSnapshot(world: World): void {

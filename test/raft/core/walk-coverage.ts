@@ -3,7 +3,8 @@
 import type { Effects } from '../../../src/raft/core/effects.ts';
 import { hasLeaderJustExited } from '../../../src/raft/core/extensions/leader-exit.ts';
 import type { Input } from '../../../src/raft/core/inputs.ts';
-import { decodeConfigurationEntry } from '../../../src/raft/model/entry.ts';
+import { decodeConfigurationEntry, type Entry } from '../../../src/raft/model/entry.ts';
+import type { SandboxSnapshot } from './disk.ts';
 import type { SandboxNode } from './sandbox.ts';
 
 export const FAULTS = [
@@ -25,6 +26,8 @@ export const SITUATIONS = [
   'a follower learns that its leader has exited',
   'a node refuses a worse candidate',
   'a node wins an election after an exit',
+  'a snapshot replaces conflicting entries that are still being written',
+  'a snapshot ends below entries that are still being written',
 ] as const;
 
 export type Situation = (typeof SITUATIONS)[number];
@@ -45,6 +48,8 @@ export class Coverage {
   milestones = 0;
   readonly #lastActions = new Map<Topic, number>();
   #isVoteAfterExit = false;
+  /** The entries that a node was writing when it received a snapshot. */
+  #unwritten: readonly Entry[] = [];
 
   record(topic: Topic): void {
     if (this.#lastActions.get(topic) === this.action) return;
@@ -54,9 +59,10 @@ export class Coverage {
   }
 
   /** Call this before the node takes the input. */
-  recordInput({ core }: SandboxNode, input: Input): void {
+  recordInput({ core, writes }: SandboxNode, input: Input): void {
     const isVote = input.type === 'receive' && input.message.type === 'requestVoteResponse';
     this.#isVoteAfterExit = isVote && hasLeaderJustExited(core);
+    if (input.type === 'snapshotReceived') this.#unwritten = writes.flatMap(({ persist }) => persist?.entries ?? []);
   }
 
   recordEffects({ persist, sendBeforePersist, outcomes, events }: Effects): void {
@@ -68,7 +74,7 @@ export class Coverage {
     if (outcomes.some(({ type }) => type === 'readReady')) this.record('reads');
     if (sendBeforePersist.some(({ message }) => message.type === 'timeoutNow')) this.#recordMilestone('transfers');
     if (persist === null) return;
-    if (persist.snapshot !== undefined) this.#recordMilestone('snapshots');
+    if (persist.snapshot !== undefined) this.#recordInstall(persist.snapshot as SandboxSnapshot);
     if (persist.truncateFrom !== undefined) this.#recordMilestone('truncations');
     for (const { command } of persist.entries) {
       const configuration = decodeConfigurationEntry(command);
@@ -77,6 +83,14 @@ export class Coverage {
       if (configuration.oldVoters !== null) this.record('joint');
       if (configuration.learners.length > 0) this.record('learners');
     }
+  }
+
+  #recordInstall({ index: lastIndex, history }: SandboxSnapshot): void {
+    this.#recordMilestone('snapshots');
+    if (this.#unwritten.some(({ index, term }) => index <= lastIndex && history[index - 1]?.term !== term))
+      this.situations.add('a snapshot replaces conflicting entries that are still being written');
+    if (this.#unwritten.some(({ index }) => index > lastIndex))
+      this.situations.add('a snapshot ends below entries that are still being written');
   }
 
   #recordMilestone(topic: Topic): void {
