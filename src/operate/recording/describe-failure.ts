@@ -97,7 +97,9 @@ export function describeUnexplainedGap(
   const { previousLeader, nextLeader, fromMs, toMs } = gap;
   const outcomeText = describeGapOutcome(gap, interruptions);
   if (previousLeader === undefined) return outcomeText;
-  if (nextLeader !== undefined && nextLeader.name !== previousLeader.name && toMs - fromMs < NOTICEABLE_GAP_MS)
+  const isSeamless =
+    toMs - fromMs < NOTICEABLE_GAP_MS && !interruptions.refusedSpans.some((each) => overlaps(each, gap));
+  if (nextLeader !== undefined && nextLeader.name !== previousLeader.name && isSeamless)
     return `${nextLeader.name} took over from ${previousLeader.name}. Writes were still possible.`;
   // Only the node itself knows why it stepped down.
   const next = events.findLast(

@@ -4,7 +4,7 @@ import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Phase, PhasePeriod } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
-import { findUnobservedSpans } from './polls.ts';
+import { findUnobservedSpans, listAllEvents } from './polls.ts';
 
 /** When writes were refused, and when their availability is unknown. At all other times, they were accepted. */
 export interface WriteInterruptions {
@@ -18,7 +18,7 @@ export interface LeadershipPeriod extends PhasePeriod {
   readonly nextPhase: Phase | undefined;
 }
 
-/** A gap without a leader that is shorter than this goes unnoticed by users. */
+/** A shorter gap without a leader is left out, unless the new leader reports it as the result of a failure. */
 export const NOTICEABLE_GAP_MS = 100;
 
 /** The longest that an election takes if a majority is available. */
@@ -44,12 +44,13 @@ export function findWriteInterruptions(
       .filter((pause) => leaderships.some((each) => each.name === name && overlaps(each, pause)))
       .map(({ fromMs, toMs }) => ({ fromMs, toMs })),
   );
+  const polled = mergeOverlapping(
+    [...leaderless, ...leaderPauses, ...findRefusedSpans(overviews, leaderships)].filter(
+      (span) => !blindSpans.some((each) => overlaps(each, span)),
+    ),
+  ).filter(({ fromMs, toMs }) => toMs - fromMs >= NOTICEABLE_GAP_MS);
   return {
-    refusedSpans: mergeOverlapping(
-      [...leaderless, ...leaderPauses, ...findRefusedSpans(overviews, leaderships)].filter(
-        (span) => !blindSpans.some((each) => overlaps(each, span)),
-      ),
-    ).filter(({ fromMs, toMs }) => toMs - fromMs >= NOTICEABLE_GAP_MS),
+    refusedSpans: mergeOverlapping([...polled, ...findFailovers(overviews)]),
     unknownSpans: mergeOverlapping([
       ...unknownSpans.filter((unknownSpan) => !didCommitAdvance(unknownSpan, overviews)),
       ...blindSpans,
@@ -59,6 +60,17 @@ export function findWriteInterruptions(
 
 export function overlaps(a: TimeSpan, b: TimeSpan): boolean {
   return a.fromMs < b.toMs && b.fromMs < a.toMs;
+}
+
+/** Returns the gaps that new leaders measured after a failure. These can be too short for any poll to see. */
+function findFailovers(overviews: readonly ClusterOverview[]): readonly TimeSpan[] {
+  if (overviews.some(({ problems }) => problems.some(({ code }) => code === 'clock-differs'))) return [];
+  const startMs = overviews[0]?.atMs ?? 0;
+  return listAllEvents(overviews).flatMap(({ gap, isUnplanned }) =>
+    isUnplanned && gap?.lengthMs && gap.toMs > startMs
+      ? { fromMs: Math.max(startMs, gap.toMs - gap.lengthMs), toMs: gap.toMs }
+      : [],
+  );
 }
 
 /** etcd does not report when it elected a leader, so only a poll during a leaderless span shows that writes stopped. */

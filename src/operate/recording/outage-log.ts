@@ -89,7 +89,9 @@ export class OutageLog {
       // A leader that does not answer this host may still be serving.
       .filter(({ isOngoing }) => !isOngoing || overview.writes === 'refused');
     const reported = gaps.filter(({ accuracy, election, fromMs, toMs }) =>
-      accuracy === 'reported' ? toMs - fromMs >= NOTICEABLE_GAP_MS : polled.every((each) => each.election !== election),
+      accuracy === 'reported'
+        ? election?.isUnplanned || toMs - fromMs >= NOTICEABLE_GAP_MS
+        : polled.every((each) => each.election !== election),
     );
     const lagMs = Math.max(EVENT_LAG_MS_MAX, ...overview.nodes.map(estimateHeartbeatMsMax));
     const outages = [...polled, ...reported]

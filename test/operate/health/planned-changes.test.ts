@@ -140,3 +140,19 @@ it.each([
   expect(election?.gap).toBeDefined();
   expect(election?.isHandOver).toBe(isHandOver);
 });
+
+it.each([
+  ['has crashed', [pollSuccession(EXITED, 'pre-candidate', 45)], true],
+  ['has crashed and restarted', [pollSuccession([STARTED, elect('1', 2)], 'pre-candidate', 45)], true],
+  ['has crashed, like its successor', [pollSuccession(EXITED, 'pre-candidate', 45), poll(threeNodes())], true],
+  ['is paused', [pollSuccession(SILENT, 'pre-candidate', 1_200)], true],
+  ['was sick', [pollSuccession([...LED, STEPPED_DOWN], 'follower', 45)], true],
+  ['was stopped cleanly', [pollSuccession(EXITED, 'follower', 45)], undefined],
+  ['is being stopped cleanly', [pollSuccession(SILENT, 'follower', 45)], undefined],
+])('knows whether a failure ended the term of a leader that %s', (_, overviews, isUnplanned) => {
+  const history = new ClusterEventHistory();
+
+  const events = overviews.map((overview) => history.update(overview)).at(-1);
+
+  expect(events?.find((event) => event.term === 2)?.isUnplanned).toBe(isUnplanned);
+});
