@@ -75,7 +75,7 @@ export class ReadmeStory {
     top.type('e');
     const rows = [
       // If a voter has just stalled, it cannot date its last contact, and the polls give the length.
-      'Outage: no (leader for|writes for about) [\\d.]+ s',
+      'Outage: no (leader for|writes for about) [\\d.]+ m?s',
       `event before: ${killed} `,
       `new leader: (?!${killed})node\\d`,
     ];

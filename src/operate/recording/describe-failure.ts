@@ -7,6 +7,7 @@ import type { ClusterEvent } from '../health/overview.ts';
 import type { NodeFailure } from './failures.ts';
 import {
   ELECTION_MS_MAX,
+  formatOutageLength,
   type LeadershipPeriod,
   NOTICEABLE_GAP_MS,
   overlaps,
@@ -120,13 +121,13 @@ function describeGapOutcome(
   const isPartlyUnknown = unknownSpans.some((each) => overlaps(each, gap));
   const refusal = `Writes were unavailable for${isStartUnknown || isPartlyUnknown ? ' at least' : ''}`;
   if (previousLeader === undefined && nextLeader === undefined)
-    return `${refusal} ${formatDuration(toMs - fromMs, 'precise')}.`;
+    return `${refusal} ${formatOutageLength(toMs - fromMs)}.`;
   if (nextLeader === undefined)
     return refusedMs === 0 ? 'There has been no leader since then.' : 'Writes have been unavailable since then.';
   const { name } = nextLeader;
   const verb =
     previousLeader === undefined ? 'was elected' : previousLeader.name === name ? 'was re-elected' : 'took over';
-  if (refusedMs > 0) return `${refusal} ${formatDuration(refusedMs, 'precise')}, until ${name} ${verb}.`;
+  if (refusedMs > 0) return `${refusal} ${formatOutageLength(refusedMs)}, until ${name} ${verb}.`;
   if (isPartlyUnknown || isStartUnknown) return `${name} ${verb}.`;
-  return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'immediately' : `after ${formatDuration(toMs - fromMs, 'precise')}`}.`;
+  return `${name} ${verb} ${toMs - fromMs < NOTICEABLE_GAP_MS ? 'immediately' : `after ${formatOutageLength(toMs - fromMs)}`}.`;
 }

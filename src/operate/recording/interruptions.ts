@@ -1,5 +1,7 @@
 // Finds the intervals of a recording in which the cluster could not accept writes.
 
+import { formatDuration } from '../../lib/text/format.ts';
+import { SECOND_MS } from '../../lib/time.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterOverview } from '../health/overview.ts';
 import type { Phase, PhasePeriod } from '../monitor/timeline/phase.ts';
@@ -23,6 +25,9 @@ export const NOTICEABLE_GAP_MS = 100;
 
 /** The longest that an election takes if a majority is available. */
 export const ELECTION_MS_MAX = 3_000;
+
+/** How far the time of an event can be from the start or end of the outage that it belongs to. */
+export const EVENT_LAG_MS_MAX = 500;
 
 /** Leaderless spans come from `lanes` (each node's history), which are more exact than one overview per poll. */
 export function findWriteInterruptions(
@@ -49,13 +54,26 @@ export function findWriteInterruptions(
       (span) => !blindSpans.some((each) => overlaps(each, span)),
     ),
   ).filter(({ fromMs, toMs }) => toMs - fromMs >= NOTICEABLE_GAP_MS);
+  const failovers = findFailovers(overviews);
+  const isMeasured = (span: TimeSpan) =>
+    failovers.some(
+      ({ fromMs, toMs }) =>
+        span.fromMs >= fromMs - EVENT_LAG_MS_MAX &&
+        span.toMs <= toMs + EVENT_LAG_MS_MAX &&
+        overlaps(span, { fromMs, toMs }),
+    );
   return {
-    refusedSpans: mergeOverlapping([...polled, ...findFailovers(overviews)]),
+    refusedSpans: mergeOverlapping([...polled.filter((span) => !isMeasured(span)), ...failovers]),
     unknownSpans: mergeOverlapping([
       ...unknownSpans.filter((unknownSpan) => !didCommitAdvance(unknownSpan, overviews)),
       ...blindSpans,
     ]),
   };
+}
+
+/** Formats the length of an outage: `73 ms`, `1.4 s`, `14 s`. */
+export function formatOutageLength(ms: number): string {
+  return formatDuration(ms, Math.round(ms) < SECOND_MS ? 'compact' : 'precise');
 }
 
 export function overlaps(a: TimeSpan, b: TimeSpan): boolean {

@@ -24,6 +24,7 @@ import {
   ELECTION_MS_MAX,
   findLeadershipPeriods,
   findWriteInterruptions,
+  formatOutageLength,
   type LeadershipPeriod,
   overlaps,
   type WriteInterruptions,
@@ -290,8 +291,8 @@ function hasUnknownLeaderDowntime(periods: readonly RecordedPeriod[]): boolean {
 function describeRefusals(durationsMs: readonly number[], hasUnknownSpans: boolean, isLowerBound: boolean): string {
   if (durationsMs.length === 0)
     return `${hasUnknownSpans || isLowerBound ? 'As far as is known, writes' : 'Writes'} were always possible.`;
-  const total = `${isLowerBound ? 'at least ' : ''}${formatDuration(sum(durationsMs), 'precise')}`;
-  const longestNote = isLowerBound ? '' : `, at most ${formatDuration(Math.max(...durationsMs), 'precise')} at a time`;
+  const total = `${isLowerBound ? 'at least ' : ''}${formatOutageLength(sum(durationsMs))}`;
+  const longestNote = isLowerBound ? '' : `, at most ${formatOutageLength(Math.max(...durationsMs))} at a time`;
   return `Writes were unavailable for ${total}${durationsMs.length > 1 ? ` in total${longestNote}` : ''}.`;
 }
 

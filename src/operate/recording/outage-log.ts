@@ -6,7 +6,13 @@ import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 import { getEventKey, isKind } from '../health/event-kind.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview } from '../health/overview.ts';
-import { ELECTION_MS_MAX, findWriteInterruptions, mergeOverlapping, NOTICEABLE_GAP_MS } from './interruptions.ts';
+import {
+  ELECTION_MS_MAX,
+  EVENT_LAG_MS_MAX,
+  findWriteInterruptions,
+  mergeOverlapping,
+  NOTICEABLE_GAP_MS,
+} from './interruptions.ts';
 import { buildRecordedTimeline } from './lanes.ts';
 import { omitRemovedNodes } from './polls.ts';
 
@@ -35,9 +41,6 @@ const ITEMS_MAX = 1_000;
 
 /** Neighboring polls correct each other, so a result is final only with this many polls on either side. */
 const CONTEXT_POLLS = 60;
-
-/** How far the time of an event can be from the start or end of the outage that it belongs to. */
-const EVENT_LAG_MS_MAX = 500;
 
 /** An outage has an unknown length if the polls missed this many times as much of it as they saw. */
 const UNSEEN_RATIO_MAX = 2;

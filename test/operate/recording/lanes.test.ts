@@ -14,13 +14,20 @@ function buildPoll(offsetMs: number, events: readonly ClusterEvent[] = []): Clus
 }
 
 /** Builds a poll after `leader` was elected at `electedMs`. */
-function buildPollAfterElection(offsetMs: number, leader: string, electedMs: number, events: readonly ClusterEvent[]) {
+function buildPollAfterElection(
+  offsetMs: number,
+  leader: string,
+  electedMs: number,
+  events: readonly ClusterEvent[],
+  details: Partial<ClusterEvent> = {},
+) {
   const election = {
     atMs: START_MS + electedMs,
     node: `node${leader}`,
     type: 'role',
     message: 'won',
     term: 9,
+    ...details,
   } as const;
   const poll = buildPoll(
     offsetMs,
@@ -55,6 +62,50 @@ it('does not place the events of nodes in the lanes if any poll found that their
   expect(findLane([skew])).toEqual(['follower 0-16000']);
 });
 
+describe('a change of leader that takes 45 ms', () => {
+  const gap = { lengthMs: 45, toMs: START_MS + 3_005 };
+  const buildPageAfter = (details: Partial<ClusterEvent>, ...events: ClusterEvent[]) =>
+    buildPage([buildPoll(0), buildPollAfterElection(8_000, '2', 3_000, events, { gap, ...details })]);
+
+  it('is an outage if the leader crashed and restarted between two polls', () => {
+    const start = {
+      atMs: START_MS + 4_000,
+      node: 'node1',
+      type: 'started',
+      message: 'started',
+      awayMs: 1_040,
+    } as const;
+    const { headline, story } = buildPageAfter({ isUnplanned: true }, start);
+
+    expect(headline).toContain('Writes were unavailable for 45 ms.');
+    expect(story).toEqual([
+      'node1 (the leader) restarted after at most 1.0 s of downtime. Writes were unavailable for 45 ms, until node2 took over.',
+    ]);
+  });
+
+  it('has the length that the new leader measured, even if the polls suggest a longer one', () => {
+    const start = {
+      atMs: START_MS + 4_000,
+      node: 'node1',
+      type: 'started',
+      message: 'started',
+      awayMs: 1_200,
+    } as const;
+
+    expect(buildPageAfter({ isUnplanned: true }, start).headline).toContain('Writes were unavailable for 45 ms.');
+  });
+
+  it('is an outage even if the failure itself left no trace', () => {
+    expect(buildPageAfter({ isUnplanned: true }).story).toEqual([
+      'node1 lost its leadership. Writes were unavailable for 45 ms, until node2 took over.',
+    ]);
+  });
+
+  it.each([{ isHandOver: true } as const, {}])('is not an outage with %j', (details) => {
+    expect(buildPageAfter(details).story).toEqual(['node2 took over from node1. Writes were still possible.']);
+  });
+});
+
 describe('a restart between two polls', () => {
   const START = { atMs: START_MS + 4_000, node: 'node1', type: 'started', message: 'started' } as const;
 
@@ -72,7 +123,7 @@ describe('a restart between two polls', () => {
 
     expect(lanes[0]).toEqual(['leader 0-2700', 'restarted 2700-4000', 'no-contact 4000-4200', 'follower 4200-16000']);
     expect(story).toEqual([
-      'node1 (the leader) restarted after at most 1.3 s of downtime. Writes were unavailable for 0.3 s, until node2 took over.',
+      'node1 (the leader) restarted after at most 1.3 s of downtime. Writes were unavailable for 300 ms, until node2 took over.',
     ]);
   });
 
@@ -82,10 +133,10 @@ describe('a restart between two polls', () => {
       buildLaterPoll(8_000, '1', 4_700, { leaderlessMs: 700 }),
     ]);
 
-    expect(headline).toContain('Writes were unavailable for at least 0.7 s.');
+    expect(headline).toContain('Writes were unavailable for at least 700 ms.');
     expect(lanes[0]).toEqual(['leader 0-4000', 'restarted 4000-4000', 'no-contact 4000-4700', 'leader 4700-8000']);
     expect(story).toEqual([
-      'node1 (the leader) restarted after an unknown downtime. Writes were unavailable for at least 0.7 s, until node1 was re-elected.',
+      'node1 (the leader) restarted after an unknown downtime. Writes were unavailable for at least 700 ms, until node1 was re-elected.',
     ]);
   });
 
@@ -142,7 +193,7 @@ describe('a time without polls', () => {
       ...listSeconds(60, 65).map((atMs) => buildPollAfterElection(atMs, '2', 50_300, events)),
     ]);
 
-    expect(headline).toMatch(/^Writes were unavailable for 0\.3 s\./);
+    expect(headline).toMatch(/^Writes were unavailable for 300 ms\./);
   });
 
   it('does not hide the outage around it', () => {

@@ -234,7 +234,7 @@ describe('the story of a recording', () => {
     const story = storyFor([second(0), second(1), ...[2, 3, 4, 5].map((at) => withoutNode1(at)), withoutNode1(6, [])]);
 
     expect(story[1]).toBe(
-      'node1 (the leader) was cut off from the other 2 nodes for 4.0 s. Writes were unavailable for 0.5 s, until node2 took over.',
+      'node1 (the leader) was cut off from the other 2 nodes for 4.0 s. Writes were unavailable for 505 ms, until node2 took over.',
     );
   });
 
@@ -261,7 +261,7 @@ describe('the story of a recording', () => {
       const { moments, lanes } = buildPageData(HEADER, overviews);
 
       for (const { atMs, text } of moments) {
-        expect(text).not.toContain(' 0.0 s');
+        expect(text).not.toMatch(/ (0\.0 s|0 ms)/);
         const [, phrase, seconds] = /^node3 .*?(down|paused|answer|other 2 nodes) for ([\d.]+) s\./.exec(text) ?? [];
         if (phrase === undefined) continue;
         const phase = phaseByPhrase[phrase as keyof typeof phaseByPhrase];
@@ -389,7 +389,7 @@ describe('a real recording of a killed, a paused and an isolated leader', () => 
     const { lanes, overviews } = await readThreeFaults();
 
     expect(buildNarrative(lanes, overviews)[3]?.text).toMatch(
-      /^node1 and node3 \(the leader\) were cut off .* Writes were unavailable for 0\.3 s, until node4 took over\.$/,
+      /^node1 and node3 \(the leader\) were cut off .* Writes were unavailable for 279 ms, until node4 took over\.$/,
     );
   });
 
@@ -435,10 +435,10 @@ describe('a real recording of raft chaos', () => {
     expect(story.slice(story.indexOf('node3 became a voter.') + 1, -1)).toEqual([
       'node1 took over from node2. Writes were still possible.',
       'Fault: node1 is killed.',
-      'node1 (the leader) was down for 2.6 s. Writes were unavailable for 0.5 s, until node3 took over.',
+      'node1 (the leader) was down for 2.6 s. Writes were unavailable for 490 ms, until node3 took over.',
       'node2 took over from node3. Writes were still possible.',
       'Fault: node2 is paused.',
-      'node2 (the leader) was paused for 1.7 s. Writes were unavailable for 0.4 s, until node1 took over.',
+      'node2 (the leader) was paused for 1.7 s. Writes were unavailable for 369 ms, until node1 took over.',
       'Fault: node3 is cut off.',
       'node3 was cut off from the other 2 nodes for 1.1 s. The others still accepted writes.',
       'Fault injection ends.',
@@ -450,10 +450,10 @@ describe('a real recording of raft chaos', () => {
     const findEffect = (fault: string) => story[story.indexOf(`Fault: ${fault}.`) + 1];
 
     expect(findEffect('node3 is cut off')).toBe(
-      'node3 (the leader) was cut off from the other 2 nodes for 2.7 s. Writes were unavailable for 0.3 s, until node1 took over.',
+      'node3 (the leader) was cut off from the other 2 nodes for 2.7 s. Writes were unavailable for 304 ms, until node1 took over.',
     );
     expect(findEffect('node3 can only receive')).toBe(
-      'node3 stepped down: another node is in a newer term. Writes were unavailable for 0.4 s, until node2 took over.',
+      'node3 stepped down: another node is in a newer term. Writes were unavailable for 381 ms, until node2 took over.',
     );
   });
 

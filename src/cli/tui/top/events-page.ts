@@ -5,6 +5,7 @@ import { formatDuration } from '../../../lib/text/format.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { isKind } from '../../../operate/health/event-kind.ts';
 import type { ClusterEvent, ClusterOverview } from '../../../operate/health/overview.ts';
+import { formatOutageLength } from '../../../operate/recording/interruptions.ts';
 import { type Outage, OutageLog } from '../../../operate/recording/outage-log.ts';
 import { type Line, line, type Span, span } from '../screen/line.ts';
 import { getPageScrollMax, measurePage, type PageText } from '../screen/page-view.ts';
@@ -149,7 +150,7 @@ function describeOutage(outage: Outage, nowMs: number): readonly Span[] {
 }
 
 function describeLength({ fromMs, toMs, accuracy, election }: Outage): string {
-  const length = formatDuration(toMs - fromMs, 'precise');
+  const length = formatOutageLength(toMs - fromMs);
   switch (accuracy) {
     case 'reported':
       return `no leader for ${length}`;

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { toPlainText } from '../../../../src/cli/tui/screen/line.ts';
-import { buildEventsPage } from '../../../../src/cli/tui/top/events-page.ts';
+import { buildEventsPage, renderLatestOutage } from '../../../../src/cli/tui/top/events-page.ts';
 import { reduceTop } from '../../../../src/cli/tui/top/top-reducer.ts';
 import { createTopState } from '../../../../src/cli/tui/top/top-state.ts';
 import type { ClusterEvent, ClusterOverview } from '../../../../src/operate/health/overview.ts';
@@ -45,7 +45,9 @@ it.each(readdirSync(FIXTURES).filter((name) => name.endsWith('.gz')))('lists the
 it('lists the outage of a leader that is still paused, although each poll waits for it', async () => {
   const { overviews } = await readFixture('leader-paused.ndjson.gz');
   const pausedAt = overviews.findIndex(({ nodes }) => nodes.some(({ state }) => state === 'paused'));
-  expect(showOutages(overviews.slice(0, pausedAt + 3))).toMatch(/^Outage: no writes for about 0\.[34] s/);
+  expect(showOutages(overviews.slice(0, pausedAt + 3))).toMatch(
+    /^Outage: no writes for about (2[5-9]|3\d|4[0-4])\d ms/,
+  );
 });
 
 it('finds an outage from before the first poll only if the events show one', () => {
@@ -57,7 +59,7 @@ it('finds an outage from before the first poll only if the events show one', () 
       },
     ]);
   expect(show(buildEvent(5_400, 'node2', { type: 'answers', message: 'went down' }))).toBe(
-    'Outage: no writes for about 0.4 s\n├ event before: node2 went down\n╰ new leader: node1, in term 3',
+    'Outage: no writes for about 400 ms\n├ event before: node2 went down\n╰ new leader: node1, in term 3',
   );
   expect(show(buildEvent(5_200, 'node1', { leaderlessMs: 200 }))).toContain(
     'no leader for an unknown time (5 s ago)\n├ event before: none seen',
@@ -100,8 +102,18 @@ describe('a gap that the new leader reports', () => {
     ];
     expect(showAfterwards(elect(5_000, 7_500), ...earlier).match(/^Outage.*/gm)).toEqual([
       'Outage: no leader for 7.5 s',
-      'Outage: no writes for about 0.4 s',
+      'Outage: no writes for about 400 ms',
     ]);
+  });
+
+  it('is an outage after a crash, however short it is', () => {
+    const kill = buildEvent(5_040, 'node3', { type: 'answers', message: 'went down' });
+    const events = [{ ...elect(5_000, 45), isUnplanned: true as const }, kill];
+    const expected = 'Outage: no leader for 45 ms\n├ event before: node3 went down\n╰ new leader: node1, in term 3';
+    expect([showAfterwards(...events), showLive(0, ...events)]).toEqual([expected, expected]);
+    const overview = { ...HEALTHY, events };
+    const latest = renderLatestOutage({ ...STATE, outageLog: new OutageLog(1_000, [overview]) }, overview);
+    expect(toPlainText(latest)).toBe('Last outage 5 s ago: no leader for 45 ms');
   });
 
   it('is not blamed on its own end, however short it is', () => {

@@ -53,7 +53,8 @@ export function renderInterruptions(data: PageData): readonly HTMLElement[] {
         createHtmlElement('i', ''),
         createHtmlElement('span', '', text),
       );
-      box.title = `${text} for ${((toMs - fromMs) / 1_000).toFixed(1)} s`;
+      const lengthMs = Math.round(toMs - fromMs);
+      box.title = `${text} for ${lengthMs < 1_000 ? `${lengthMs} ms` : `${(lengthMs / 1_000).toFixed(1)} s`}`;
       return positionBox(data, box, fromMs, toMs);
     });
   return [
