@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { ClusterChoice } from '../../src/client/cluster-choice.ts';
-import { Deadline } from '../../src/client/deadline.ts';
+import { Deadline, retryUntilDone } from '../../src/client/deadline.ts';
 import type { FetchReport } from '../../src/client/link.ts';
 import { Router } from '../../src/client/router.ts';
 import type { ServerReport } from '../../src/client/survey.ts';
@@ -136,4 +136,19 @@ it('a survey that ends with its cancelled call chooses no cluster', async () => 
   await vi.advanceTimersByTimeAsync(200);
 
   expect([await result, cluster.id]).toEqual(['stopping', undefined]);
+});
+
+it.each([
+  ['no-leader', 25],
+  ['too-many', 170],
+] as const)('three retries after %s take %d ms', async (code, expectedMs) => {
+  const deadline = new Deadline(5_000, undefined);
+  let count = 0;
+  const call = retryUntilDone('command', deadline, async () =>
+    ++count <= 3
+      ? { type: 'again', error: new RaftError(code, '') }
+      : { type: 'done', value: performance.now() - deadline.startedAtMs },
+  );
+
+  expect(await finish(call)).toBe(expectedMs);
 });
