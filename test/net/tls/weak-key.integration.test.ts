@@ -99,3 +99,11 @@ it('does not blame the network for a weak client key for etcd', async () => {
 
   expect(result).toMatchObject({ cause: 'certificate', reason: expect.stringContaining('ee key too small') });
 });
+
+it('does not call a damaged key weak', () => {
+  issue('root', 'strong');
+  issue('node', 'strong', 'root');
+  writeFileSync(join(directory, 'node.key'), '-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n');
+
+  expect(() => new Credentials([bundle('root')])).toThrow('has a damaged certificate or key');
+});
