@@ -138,7 +138,8 @@ describe.each(WIRES)('$name', ({ createWire }) => {
     const lost = { type: 'lost', hello: undefined };
     const two = await start();
     await two.stop();
-    expect(await send(two.url, VOTE)).toEqual(lost);
+    const isRefused = createWire() instanceof HttpWire ? undefined : true;
+    expect(await send(two.url, VOTE)).toEqual({ ...lost, isRefused });
     expect(await send(undefined, VOTE)).toEqual(lost);
     const server = createServer((request, response) => {
       request.resume();
