@@ -73,6 +73,7 @@ function listUnexportedTypes(): readonly string[] {
     if (
       isMember &&
       [
+        '[ATTACH_NODE]',
         '[ESTIMATE_RESPONSE]',
         '[TAKE_SHORT_CALL]',
         '[PAUSE]',
