@@ -12,7 +12,7 @@ import { CHECKOUT, plainEnvironment, raft } from './raft.ts';
 import type { System } from './rounds.ts';
 
 const WAIT_MS_MAX = 60_000;
-export const PROBE_INTERVAL_MS = 10;
+const PROBE_INTERVAL_MS = 10;
 
 export interface ClusterOptions {
   readonly size?: number;
