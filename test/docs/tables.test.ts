@@ -55,7 +55,7 @@ it('the table of metrics in docs/reference/output.md has every metric that a nod
 
 /** A limit as docs/reference/limits.md writes it. */
 function written(name: string, value: number): string {
-  if (/_MS(_|$)/.test(name)) return `${value / 1000} s`;
+  if (/_MS(_|$)/.test(name)) return value >= 86_400_000 ? `${value / 86_400_000} days` : `${value / 1000} s`;
   if (!name.includes('_BYTES_')) return value.toLocaleString('en');
   if (value < 2 ** 10) return `${value} bytes`;
   return value % 2 ** 20 === 0 ? `${value / 2 ** 20} MiB` : `${value / 2 ** 10} KiB`;
