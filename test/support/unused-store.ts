@@ -28,6 +28,7 @@ export const UNUSED_SNAPSHOTS: SnapshotStore = {
   received: unused,
   scrub: unused,
   newestRegular: unused,
+  newestBefore: unused,
   exists: unused,
   list: unused,
 };
