@@ -76,6 +76,9 @@ export class LocalHub {
       },
       query: async (leader, query, signal) =>
         this.#requireServer(leader).query(query, 'linearizable', { signal, forwarded: true }),
+      snapshot: () => {
+        throw new RaftError('unsupported', 'Only a defined machine is repaired, and createServer runs none.');
+      },
       readIndex: async (leader, signal) => this.#requireServer(leader).readIndex({ signal, forwarded: true }),
       changeConfiguration: async (leader, request, signal, caller) =>
         this.#requireServer(leader).changeConfiguration(request, { signal, caller, forwarded: true }),

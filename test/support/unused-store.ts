@@ -22,6 +22,9 @@ export const UNUSED_STORE: LogStore = {
 
 export const UNUSED_SNAPSHOTS: SnapshotStore = {
   save: unused,
+  saveFile: unused,
+  keepState: unused,
+  findKeptState: unused,
   newest: unused,
   read: unused,
   receive: unused,

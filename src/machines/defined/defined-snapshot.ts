@@ -4,6 +4,7 @@
 import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { createOtherVersionError } from '../../lib/errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
+import { runSteps, type Steps } from '../../lib/steps.ts';
 import type { VersionedCommands } from '../../raft/model/machine-versions.ts';
 import type { OnSparseArray } from './sparse-arrays.ts';
 import { createDamagedStateError, StateBuilder } from './state-builder.ts';
@@ -63,6 +64,10 @@ function encodeLine(items: readonly unknown[]): Uint8Array {
 
 /** Works without the machine's definition. Errors: `damaged`, `unsupported`. */
 export function decodeDefinedSnapshot(snapshot: Uint8Array): DefinedState {
+  return runSteps(decodeDefinedSnapshotInSteps(snapshot));
+}
+
+export function* decodeDefinedSnapshotInSteps(snapshot: Uint8Array): Steps<DefinedState> {
   const headerEnd = snapshot.indexOf(LINE_FEED) + 1;
   const [format, formatVersion, machineName, nowMs, enabledCommands, versions] = parseLine(
     snapshot.subarray(0, headerEnd),
@@ -72,16 +77,17 @@ export function decodeDefinedSnapshot(snapshot: Uint8Array): DefinedState {
   if (format !== FORMAT_NAME || !Array.isArray(enabledCommands)) throw createDamagedStateError('it has no header');
   const { version, prepared } = formatVersion === PLAIN_FORMAT ? { version: 1 } : Object(versions);
   if (!Number.isInteger(version)) throw createDamagedStateError('its header has no version');
-  const state = decodeState(snapshot.subarray(headerEnd));
+  const state = yield* decodeState(snapshot.subarray(headerEnd));
   return { machineName: String(machineName), nowMs: Number(nowMs), enabledCommands, version, prepared, state };
 }
 
-function decodeState(lines: Uint8Array): unknown {
+function* decodeState(lines: Uint8Array): Steps<unknown> {
   const builder = new StateBuilder();
   for (let start = 0; start < lines.length;) {
     const end = lines.indexOf(LINE_FEED, start) + 1 || lines.length;
     for (const token of parseLine(lines.subarray(start, end))) builder.add(token);
     start = end;
+    yield;
   }
   return builder.finish();
 }

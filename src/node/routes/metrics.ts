@@ -116,6 +116,7 @@ function renderCallMetrics({ totals }: ServiceStats, traffic: NodeReport['traffi
 }
 
 function renderMachineMetrics(status: NodeStatus, stats: ServiceStats): readonly string[] {
+  const { repairs } = stats;
   return [
     renderGauge('raft_machine_version', 'Version of the defined machine that is in effect.', [
       [status.machineVersion ?? null],
@@ -132,6 +133,11 @@ function renderMachineMetrics(status: NodeStatus, stats: ServiceStats): readonly
     ]),
     renderGauge('raft_replay_differs_index', 'Index by which a replay gave other results than the first run, or 0.', [
       [stats.replayMismatch?.through ?? 0],
+    ]),
+    renderCounter('raft_state_repairs_total', "Times that this node took the leader's state.", repairs?.count ?? 0),
+    renderGauge('raft_repaired_index', 'Range of entries that differed before the first repair, or 0.', [
+      [repairs?.kept === undefined ? 0 : repairs.kept.after + 1, { bound: 'first' }],
+      [repairs?.kept?.through ?? 0, { bound: 'last' }],
     ]),
     renderGauge('raft_is_state_unsavable', 'Whether the state holds a value that a snapshot cannot store.', [
       [stats.unsavableState === undefined ? 0 : 1],

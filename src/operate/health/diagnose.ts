@@ -64,6 +64,7 @@ const RULES: readonly HealthRule[] = [
   availabilityRules.findNodesNotAdded,
   dataRules.findReplayMismatches,
   dataRules.findDivergedStates,
+  dataRules.findRepairedStates,
   dataRules.findUnsavableStates,
   machineRules.findFailingTimers,
   clockRules.findClockSkew,

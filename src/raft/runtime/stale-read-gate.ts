@@ -12,7 +12,7 @@ interface StaleReadGateDeps {
   readonly core: CoreView;
   readonly clock: Clock;
   readonly driver: Pick<CoreDriver, 'isStopped'>;
-  readonly applier: Pick<Applier, 'lastApplied' | 'waitUntilApplied'>;
+  readonly applier: Pick<Applier, 'lastApplied' | 'isReloading' | 'waitUntilApplied'>;
   /** The end of the log that the node found on its disk. */
   readonly lastIndexAtStart: LogIndex;
 }
@@ -37,7 +37,7 @@ export class StaleReadGate {
   }
 
   get isOpen(): boolean {
-    return !this.lacksState && !this.#isRemoved && this.#deps.applier.lastApplied >= this.#getReplayEnd();
+    return !this.lacksState && !this.#isRemoved && this.#isLoaded;
   }
 
   recordCommit(): void {
@@ -57,8 +57,13 @@ export class StaleReadGate {
     await pollUntil(clock, () => !this.lacksState || driver.isStopped || limits.signal?.aborted === true, waitMs);
     if (this.lacksState)
       throw new RaftError('no-leader', 'This node has no data yet, because it has not caught up with a leader.');
-    while (applier.lastApplied < this.#getReplayEnd()) await applier.waitUntilApplied(this.#getReplayEnd(), limits);
+    while (!this.#isLoaded) await applier.waitUntilApplied(this.#getReplayEnd(), limits);
     if (this.#isRemoved) throw new RaftError('no-leader', 'This node was removed, so its data is no longer updated.');
+  }
+
+  get #isLoaded(): boolean {
+    const { applier } = this.#deps;
+    return applier.lastApplied >= this.#getReplayEnd() && !applier.isReloading;
   }
 
   get #isRemoved(): boolean {

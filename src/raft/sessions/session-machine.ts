@@ -137,12 +137,12 @@ export class SessionMachine {
 
   /**
    * Throws `damaged`, or `configuration` for another machine's snapshot. The state is then unchanged. Returns a promise
-   * if a plain machine does, which must be awaited.
+   * if the machine does, which must be awaited. For `yieldTurn`, see `Machine.restore`.
    */
-  restore(snapshot: Uint8Array, index: LogIndex): Promise<void> | undefined {
+  restore(snapshot: Uint8Array, index: LogIndex, yieldTurn?: () => Promise<void>): Promise<void> | undefined {
     const { tableState, machineSnapshot } = decodeSessionSnapshot(snapshot);
     requireLoadableSnapshot(machineSnapshot, this.inner.name);
-    const restored = this.inner.restore(machineSnapshot, index);
+    const restored = this.inner.restore(machineSnapshot, index, yieldTurn);
     this.#table = new SessionTable(this.#limits, tableState);
     this.#format1Sessions = undefined;
     return restored;

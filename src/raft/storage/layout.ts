@@ -2,6 +2,7 @@
 // entry.
 
 import { type LogIndex, logIndex } from '../model/brands.ts';
+import type { KeptState } from '../stats.ts';
 
 /** The identity of the node and its cluster. */
 export const NODE_FILE = 'node.json';
@@ -44,6 +45,9 @@ export const RESTORE_FILE = 'prepared-restore.json';
 export const CONFLICT_FILE = 'conflict.json';
 /** Begins the name of a subdirectory with a copy of the data at the time of such a conflict. */
 export const CONFLICT_COPY_PREFIX = 'conflict-';
+/** Holds the state from before a repair while it is being written. */
+export const PARTIAL_KEPT_STATE_FILE = 'before-repair.snapshot.new';
+export const KEPT_STATE_PATTERN = /^before-repair-(\d{1,16})-(\d{1,16})\.snapshot$/;
 export const LOG_DIRECTORY = 'log';
 export const SNAPSHOT_DIRECTORY = 'snapshots';
 
@@ -85,6 +89,17 @@ export function getSegmentPath(firstIndex: LogIndex): string {
 /** `index` is the last log index that the snapshot covers. */
 export function getSnapshotPath(index: LogIndex): string {
   return `${SNAPSHOT_DIRECTORY}/${padIndex(index)}.snapshot`;
+}
+
+/** The name has the first and the last entry of the range that differed, so that the range outlasts a restart. */
+export function getKeptStatePath({ after, through }: Omit<KeptState, 'file'>): string {
+  return `before-repair-${after + 1}-${through}.snapshot`;
+}
+
+export function parseKeptStateName(file: string): KeptState | undefined {
+  const [, first = 0, last = 0] = KEPT_STATE_PATTERN.exec(file)?.map(Number) ?? [];
+  const isRange = first >= 1 && Number.isSafeInteger(first + last);
+  return isRange ? { file, after: logIndex(first - 1), through: logIndex(last) } : undefined;
 }
 
 /** An empty file that marks the snapshot at `index` as an extra one: see `SaveOptions.extra`. */

@@ -59,6 +59,11 @@ export class StateHasher {
     void this.#hash(entry, reader);
   }
 
+  /** A repair can change the state without a new index. */
+  onStateReplaced(): void {
+    this.#hashedIndex = 0;
+  }
+
   onIdle(entry: EntryPosition, reader: StateReader): void {
     const nowMs = this.#deps.clock.nowMs();
     if (entry.index === this.#hashedIndex || nowMs - this.#idleHashAtMs < this.#periodMs / 2) return;

@@ -18,18 +18,8 @@ const KEEP_ONE_SIDE_SUGGESTIONS: readonly Suggestion[] = [
   'Then repeat the writes that only the other side had.',
 ];
 
-const PREVIOUS_CODE_SUGGESTION =
-  "If the machine's code has changed without a new version, deploy the previous code on all nodes. Another version of Node can also be the cause, if the machine uses ** or Math functions such as pow: then run the previous one.";
-
-/** A restart or a rejoin runs the commands again, so only a snapshot file is sure to keep the acknowledged state. */
-const CHOOSE_STATE_SUGGESTIONS: readonly Suggestion[] = [
-  'Before any restart, find the node whose answers clients got, even if it is outvoted: usually the leader at those entries.',
-  `Make that node the leader: ${suggest('leader transfer', ['NODE'])}`,
-  `Save its state, through an address that leads to it: ${suggest('snapshot save', ['diverged.snapshot'])}`,
-  PREVIOUS_CODE_SUGGESTION,
-  `While that node leads and all members run, rejoin those that still differ, one at a time: ${suggest('node rejoin', [{ help: true }])}`,
-  `If a command is not deterministic, correct it and start a new cluster from the saved state instead: ${suggest('snapshot restore', [{ help: true }])}`,
-];
+const FIND_CAUSE_SUGGESTION =
+  'Look for a command that is not deterministic, a query that changes the state, or code that has changed without a new version. Another version of Node can also be the cause, if the machine uses ** or Math functions such as pow.';
 
 /** The advice if replicas have diverged. It picks no side: a single node may hold the only copy of a write. */
 export function suggestDivergenceRemedy(keepOneSide = KEEP_ONE_SIDE_SUGGESTIONS): readonly Suggestion[] {
@@ -176,26 +166,49 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
     ? `The ${noun} of ${formatNodeNames(outliers)} differs from that of the others`
     : `The ${noun}s of ${formatNodeNames(outliers)} differ`;
   const message = `${subject}: a command between entries ${firstSuspectIndex} and ${lastSuspectIndex} gave different results, or is not the same in all logs.`;
-  const dumpSuggestion = {
-    localCommand: suggest(
-      'log dump',
-      [outlier?.name ?? 'NODE', { from: firstSuspectIndex, to: lastSuspectIndex }],
-      'shows these commands',
-    ),
-    fallbackText: suggest(
-      'log dump',
-      ['DIR', { from: firstSuspectIndex, to: lastSuspectIndex }],
-      'shows these commands',
-    ),
-  };
+  const dumpSuggestion = suggestDump(outlier?.name ?? 'NODE', firstSuspectIndex, lastSuspectIndex);
   const isDefinedMachine = nodes.some(({ report }) => report?.stats.machineNowMs !== undefined);
-  const definedMachineSteps = isResponseOnly ? [PREVIOUS_CODE_SUGGESTION] : CHOOSE_STATE_SUGGESTIONS;
-  const steps = isDefinedMachine ? definedMachineSteps : KEEP_ONE_SIDE_SUGGESTIONS;
+  let suggestions: readonly Suggestion[] = isDefinedMachine
+    ? [...describeRepairs(nodes), dumpSuggestion, FIND_CAUSE_SUGGESTION]
+    : suggestDivergenceRemedy([dumpSuggestion, ...KEEP_ONE_SIDE_SUGGESTIONS]);
   // The report of a log conflict comes first, and already has the general advice.
-  const suggestions = nodes.some(hasLogConflict)
-    ? ['Follow the steps for the log conflict.', dumpSuggestion, ...(isDefinedMachine ? steps : [])]
-    : suggestDivergenceRemedy([dumpSuggestion, ...steps]);
+  if (nodes.some(hasLogConflict)) suggestions = ['Follow the steps for the log conflict.', dumpSuggestion];
   return [{ code: 'states-differ', nodes: outliers, message, suggestions }];
+}
+
+function suggestDump(name: string, from: number, to: number): Suggestion {
+  return {
+    localCommand: suggest('log dump', [name, { from, to }], 'shows these commands'),
+    fallbackText: suggest('log dump', ['DIR', { from, to }], 'shows these commands'),
+  };
+}
+
+function describeRepairs(nodes: readonly ObservedNode[]): readonly string[] {
+  const obstacles = nodes.filter(isRunning).flatMap(({ name, report }) => {
+    const { repairs } = report.stats;
+    if (repairs === undefined) return `${name} runs a release that cannot repair its state. Upgrade it.`;
+    return repairs.obstacle === undefined ? [] : `${name} is not repaired: ${repairs.obstacle}`;
+  });
+  return ["Keep the leader running: each follower that differs from it takes the leader's state.", ...obstacles];
+}
+
+/** Reports the nodes that keep their state from before a repair, because the cause of the difference may remain. */
+export function findRepairedStates({ nodes }: Observation): readonly Finding[] {
+  return nodes.filter(isRunning).flatMap((node) => {
+    const { repairs, differences } = node.report.stats;
+    // Until the repair has succeeded, the difference itself is reported.
+    if (repairs?.kept === undefined || differences.some(({ id }) => id === node.report.status.leaderId)) return [];
+    const { file, after, through } = repairs.kept;
+    const repeats = repairs.count > 1 ? ` It was repaired ${repairs.count} times since it started.` : '';
+    const message = `${node.name} took the leader's state, because its results differed between entries ${after + 1} and ${through}.${repeats}`;
+    const suggestions: readonly Suggestion[] = [
+      suggestDump(node.name, after + 1, through),
+      FIND_CAUSE_SUGGESTION,
+      suggest('log state', [file], 'in its data directory; shows the state that it had'),
+      'Delete that file once you have corrected the cause.',
+    ];
+    return [{ code: 'state-repaired' as const, nodes: [node], message, suggestions }];
+  });
 }
 
 /** Reports nodes on which the log gave other results after a restart. They may well agree with each other. */
