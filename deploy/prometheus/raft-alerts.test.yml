@@ -417,6 +417,20 @@ tests:
         alertname: RaftTimerFails
         exp_alerts: []
 
+  - name: one node keeps its state from before a repair
+    interval: 5s
+    input_series:
+      - { series: 'raft_repaired_index{job="shop", instance="a", bound="last"}', values: 9x100 }
+      - { series: 'raft_repaired_index{job="queue", instance="b", bound="last"}', values: 0x100 }
+    alert_rule_test:
+      - eval_time: 1m
+        alertname: RaftStateRepaired
+        exp_alerts:
+          - exp_labels: { job: shop, severity: warning }
+            exp_annotations:
+              summary: The results of a node of shop differed from the leader's, and the cause may remain.
+              action: raft status
+
   - name: one node has seen a log conflict
     interval: 5s
     input_series:

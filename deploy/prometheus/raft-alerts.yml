@@ -244,6 +244,14 @@ groups:
           summary: A timer of {{ $labels.job }} is broken or overdue, or its command throws.
           action: Run `raft status`, and search the leader's log for "The timer".
 
+      - alert: RaftStateRepaired
+        expr: max by (job) (raft_repaired_index) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: The results of a node of {{ $labels.job }} differed from the leader's, and the cause may remain.
+          action: raft status
+
       - alert: RaftStateUnsavable
         expr: max by (job) (raft_is_state_unsavable) == 1
         labels:

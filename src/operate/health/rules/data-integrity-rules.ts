@@ -21,6 +21,9 @@ const KEEP_ONE_SIDE_SUGGESTIONS: readonly Suggestion[] = [
 const FIND_CAUSE_SUGGESTION =
   'Look for a command that is not deterministic, a query that changes the state, or code that has changed without a new version. Another version of Node can also be the cause, if the machine uses ** or Math functions such as pow.';
 
+/** A log conflict prevents repairs. A rejoin runs the commands again, so only a snapshot file is sure to keep a state. */
+const SAVE_STATE_SUGGESTION = `Before any restart, make the node whose answers clients got the leader, and save its state: ${suggest('snapshot save', ['diverged.snapshot'])}`;
+
 /** The advice if replicas have diverged. It picks no side: a single node may hold the only copy of a write. */
 export function suggestDivergenceRemedy(keepOneSide = KEEP_ONE_SIDE_SUGGESTIONS): readonly Suggestion[] {
   return [
@@ -172,7 +175,12 @@ export function findDivergedStates({ nodes }: Observation): readonly Finding[] {
     ? [...describeRepairs(nodes), dumpSuggestion, FIND_CAUSE_SUGGESTION]
     : suggestDivergenceRemedy([dumpSuggestion, ...KEEP_ONE_SIDE_SUGGESTIONS]);
   // The report of a log conflict comes first, and already has the general advice.
-  if (nodes.some(hasLogConflict)) suggestions = ['Follow the steps for the log conflict.', dumpSuggestion];
+  if (nodes.some(hasLogConflict))
+    suggestions = [
+      'Follow the steps for the log conflict.',
+      dumpSuggestion,
+      ...(isDefinedMachine ? [SAVE_STATE_SUGGESTION] : []),
+    ];
   return [{ code: 'states-differ', nodes: outliers, message, suggestions }];
 }
 
@@ -186,7 +194,8 @@ function suggestDump(name: string, from: number, to: number): Suggestion {
 function describeRepairs(nodes: readonly ObservedNode[]): readonly string[] {
   const obstacles = nodes.filter(isRunning).flatMap(({ name, report }) => {
     const { repairs } = report.stats;
-    if (repairs === undefined) return `${name} runs a release that cannot repair its state. Upgrade it.`;
+    if (repairs === undefined)
+      return `${name} runs a release that neither repairs its state nor notices a repair. Upgrade it.`;
     return repairs.obstacle === undefined ? [] : `${name} is not repaired: ${repairs.obstacle}`;
   });
   return ["Keep the leader running: each follower that differs from it takes the leader's state.", ...obstacles];
@@ -194,21 +203,24 @@ function describeRepairs(nodes: readonly ObservedNode[]): readonly string[] {
 
 /** Reports the nodes that keep their state from before a repair, because the cause of the difference may remain. */
 export function findRepairedStates({ nodes }: Observation): readonly Finding[] {
-  return nodes.filter(isRunning).flatMap((node) => {
+  const repaired = nodes.filter(isRunning).flatMap((node) => {
     const { repairs, differences } = node.report.stats;
     // Until the repair has succeeded, the difference itself is reported.
     if (repairs?.kept === undefined || differences.some(({ id }) => id === node.report.status.leaderId)) return [];
-    const { file, after, through } = repairs.kept;
-    const repeats = repairs.count > 1 ? ` It was repaired ${repairs.count} times since it started.` : '';
-    const message = `${node.name} took the leader's state, because its results differed between entries ${after + 1} and ${through}.${repeats}`;
-    const suggestions: readonly Suggestion[] = [
-      suggestDump(node.name, after + 1, through),
-      FIND_CAUSE_SUGGESTION,
-      suggest('log state', [file], 'in its data directory; shows the state that it had'),
-      'Delete that file once you have corrected the cause.',
-    ];
-    return [{ code: 'state-repaired' as const, nodes: [node], message, suggestions }];
+    return { node, ...repairs.kept };
   });
+  const [first] = repaired.toSorted((a, b) => a.through - b.through);
+  if (first === undefined) return [];
+  const { node, file, after, through } = first;
+  const affected = repaired.map((each) => each.node);
+  const message = `The results of ${formatNodeNames(affected)} differed from the leader's, first between entries ${after + 1} and ${through}. A repair has made the states equal, but the cause may remain.`;
+  const suggestions: readonly Suggestion[] = [
+    suggestDump(node.name, after + 1, through),
+    FIND_CAUSE_SUGGESTION,
+    `${node.name} keeps its earlier state in its data directory. To read it there: ${suggest('snapshot inspect', [file])}`,
+    "Once you have corrected the cause, delete each node's file before-repair-*.snapshot.",
+  ];
+  return [{ code: 'state-repaired', nodes: affected, message, suggestions }];
 }
 
 /** Reports nodes on which the log gave other results after a restart. They may well agree with each other. */

@@ -27,10 +27,23 @@ it.each([
   expect(problems[0]?.suggestions[1]?.includes('already back')).toBe(!isInSnapshot);
 });
 
-it('a node of a defined machine is not discarded for being in the minority', () => {
-  const [problem] = findProblems({ machineNowMs: 0, differences: [{ id: nodeId('3'), ...RANGE }] });
-  expect(problem?.suggestions.join()).toMatch(/snapshot save.*previous code.*node rejoin/);
-  expect(problem?.suggestions.join()).not.toContain('node3');
+it('a node of a defined machine is left to its repair, and what prevents that is named', () => {
+  const repairs = { count: 0, obstacle: 'No room.' };
+  const [problem] = findProblems({ machineNowMs: 0, repairs, differences: [{ id: nodeId('3'), ...RANGE }] });
+  expect(problem?.suggestions.join()).toMatch(/^Keep the leader.*node2 is not repaired: No room.*node3 runs a release/);
+  expect(problem?.suggestions.join()).not.toContain('rejoin');
+});
+
+it('a repair is reported with its range and its file, unless the node differs from the leader', () => {
+  const repairs = { count: 1, kept: { file: 'before-repair-5-9.snapshot', ...RANGE } };
+  const [problem, ...others] = findProblems({ repairs });
+  expect([problem, others]).toMatchObject([{ code: 'state-repaired', nodes: ['node1', 'node2'] }, []]);
+  expect(problem?.message).toContain('between entries 5 and 9');
+  expect(problem?.suggestions.join()).toMatch(/--from 5 --to 9.*snapshot inspect before-repair-5-9\.snapshot/);
+  expect(findProblems({ repairs, differences: [{ id: nodeId('1'), ...RANGE }] })).toMatchObject([
+    { code: 'states-differ' },
+  ]);
+  expect(findProblems({ repairs: { count: 1 } })).toEqual([]);
 });
 
 it('a store in the minority is copied and compared before either side is discarded', () => {
