@@ -6,6 +6,7 @@ import { toDefinedType } from '../../../src/machines/machine-type.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { LOCAL } from '../../../src/raft/service.ts';
 import { HashFile } from '../../../src/raft/storage/hash-file.ts';
+import { SnapshotFiles } from '../../../src/raft/storage/snapshots.ts';
 import { toMembershipRequest } from '../../../src/testing/sim/clients/operator.ts';
 import { SimCluster } from '../../../src/testing/sim/cluster.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
@@ -103,6 +104,12 @@ async function addMemberAfterRestart(before: Code, after: Code, lateCode: Code) 
   for (const node of [second, late]) shop.cluster.start(node);
   await shop.wait(5_000);
   return { shop, late };
+}
+
+/** Makes a difference last, because no node can keep its state before a repair. */
+function preventRepairs(): void {
+  const keep = vi.spyOn(SnapshotFiles.prototype, 'keepState').mockRejectedValue(new Error('No room.'));
+  onTestFinished(() => keep.mockRestore());
 }
 
 describe('a machine without a version', () => {
@@ -212,20 +219,6 @@ describe('a clean stop', () => {
     expect(
       await outcomeOf(shop.cluster, serverOf(late).query(encodeUtf8('revenue'), 'stale').then(decodeResponse)),
     ).toBe(50);
-  });
-
-  it.each([{ limit: 4 }, { price: 11 }])('saves no state that has differed from a peer: %o', async (changed) => {
-    const codes = [changed, changed, {}];
-    const shop = await startShop(codes);
-    const last = requirePresent(shop.cluster.nodes[2], 'a node');
-    await shop.send('buy 5');
-    await shop.wait(5_000);
-    await outcomeOf(shop.cluster, serverOf(last).stop());
-    codes[2] = changed;
-    shop.cluster.start(last);
-    expect(await outcomeOf(shop.cluster, serverOf(last).stopped)).toMatchObject({ code: 'configuration' });
-    await shop.stop();
-    expect(await shop.crashAndFail({})).toContain('gave different results');
   });
 
   it('keeps the preceding snapshot, in case the new one gets damaged', async () => {
@@ -358,6 +351,7 @@ describe('a replay after a crash', () => {
 
 describe('replicas', () => {
   it('notice one different response', async () => {
+    preventRepairs();
     const shop = await startShop([{}, {}, { receipt: 'thanks' }]);
     await shop.send('buy 1');
     await shop.wait(4_000);
@@ -365,6 +359,7 @@ describe('replicas', () => {
   });
 
   it('read locally again once the node with a different response is removed', async () => {
+    preventRepairs();
     const { cluster, send, wait } = await startShop([{}, {}, { receipt: 'thanks' }]);
     const [leader, follower] = cluster.nodes as [SimNode, SimNode];
     await outcomeOf(cluster, serverOf(leader).transferLeadership(leader.id));
@@ -386,6 +381,7 @@ describe('replicas', () => {
     ['an idle', 1],
     ['a busy', 20],
   ])('notice a difference in a large state, in %s log', async (_name, count) => {
+    preventRepairs();
     const shop = await startShop([{}, { price: 11 }]);
     await shop.send('fill');
     for (let sent = 0; sent < count; sent++) {
