@@ -46,7 +46,7 @@ export const CONFLICT_FILE = 'conflict.json';
 /** Begins the name of a subdirectory with a copy of the data at the time of such a conflict. */
 export const CONFLICT_COPY_PREFIX = 'conflict-';
 /** Holds the state from before a repair while it is being written. */
-export const PARTIAL_KEPT_STATE_FILE = 'before-repair.snapshot.new';
+export const PARTIAL_KEPT_STATE_FILE = 'before-repair-partial';
 export const KEPT_STATE_PATTERN = /^before-repair-(\d{1,16})-(\d{1,16})\.snapshot$/;
 export const LOG_DIRECTORY = 'log';
 export const SNAPSHOT_DIRECTORY = 'snapshots';

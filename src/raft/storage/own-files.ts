@@ -10,6 +10,7 @@ import {
   LOCK_FILE,
   LOG_DIRECTORY,
   OLD_DATA_PREFIX,
+  PARTIAL_KEPT_STATE_FILE,
   PREDECESSOR_FILE,
   REPLACEMENT_FILE,
   RESTORE_FILE,
@@ -32,7 +33,8 @@ const LOCK_COMPANION = String.raw`${LOCK_FILE}\.([0-9a-f]{16}|[0-9a-f-]{36}|afte
 
 /** The first match decides. */
 const OWN_PATHS: readonly (readonly [Fate, readonly (string | RegExp)[]])[] = [
-  ['stays', [STARTUP_FILE, STAGING_DIRECTORY, REPLACEMENT_FILE, RESTORE_FILE, KEPT_COPY_FILE, KEPT_STATE_PATTERN]],
+  ['stays', [STARTUP_FILE, STAGING_DIRECTORY, REPLACEMENT_FILE, RESTORE_FILE, KEPT_COPY_FILE]],
+  ['stays', [KEPT_STATE_PATTERN, PARTIAL_KEPT_STATE_FILE]],
   ['stays', [LOCK_FILE, new RegExp(`^${LOCK_COMPANION}$`)]],
   ['stays', [new RegExp(`^${OLD_DATA_PREFIX}\\d+$`), new RegExp(`^${CONFLICT_COPY_PREFIX}(\\d+|partial)$`)]],
   ['moves', [...ROOT_FILES, PREDECESSOR_FILE, ...INDEXED_DIRECTORIES]],

@@ -68,7 +68,7 @@ it.each(SEEDS)('repairs under crashes, elections and compaction apply each sale 
   const pickNode = () => cluster.nodes[nextInteger(prng, 0, 2)] as SimNode;
   for (const node of cluster.nodes) prices.set(node, 10 + Number(node.id));
   const stopSelling = keepSelling(tills);
-  const isRepairing = (node: SimNode) => tills.listFiles(node, /\.snapshot\.new$/).length > 0;
+  const isRepairing = (node: SimNode) => tills.listFiles(node, /\.snapshot\.new$|-partial$/).length > 0;
   for (let round = 0; round < 12; round++) {
     await cluster.clock.run(cluster.clock.nowMs() + 5_000, () => cluster.nodes.some(isRepairing));
     await wait(nextInteger(prng, 0, 80));
