@@ -195,6 +195,7 @@ describe('the state from before the first repair', () => {
     for (const count of [1, 2]) {
       await tills.differOnce([third]);
       await tills.waitForRepairs(third, count);
+      expect(tills.getRepairs(third).kept).toMatchObject({ after });
     }
     const file = `before-repair-${after + 1}-${after + 1}.snapshot`;
     expect(tills.lines.join('\n')).toContain(
