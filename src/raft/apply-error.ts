@@ -54,7 +54,7 @@ export class ApplyError extends RaftError {
 }
 
 /** Whether `error` shows that the process has run out of stack or memory, which may differ between nodes. */
-export function isResourceError(error: unknown): boolean {
+function isResourceError(error: unknown): boolean {
   // Inspect only native errors: a machine may throw a client's input, which could imitate a `RangeError`.
   const { name, message, code } = Object(types.isNativeError(error) && error);
   if (code === 'ERR_MEMORY_ALLOCATION_FAILED') return true;

@@ -306,31 +306,54 @@ it('refuses a version whose forgotten migrate would have added a field', () => {
   expect(() => testMachine(Object.assign({ ...seatsV2 }, { migrate: undefined }))).toThrow('lacks the key "credit"');
 });
 
-it.each<[string, number, object, (state: never, n: number) => unknown]>([
-  ['returns the next state', 1, { total: 0 }, (state: { total: number }, n) => ({ total: state.total + n + 1 })],
-  ['returns a longer array', 1, [], (state: number[], n) => [...state, n]],
-  ['returns a larger Map', 1, new Map(), (state: Map<number, number>, n) => new Map(state).set(n, n)],
-  ['returns a selection', 0, [1, 2], (state: number[], n) => state.filter((each) => each > n)],
-  [
-    'returns a copy',
-    0,
-    { total: 0 },
-    (state: { total: number }, n) => ({ ...Object.assign(state, { total: state.total + n }) }),
-  ],
-  ['returns other keys', 0, { total: 0 }, () => ({ ok: false })],
-  [
-    'returns what it added',
-    0,
-    { total: 0 },
-    (state: { total: number }, n) => Object.assign(state, { total: state.total + n }) && { total: n },
-  ],
-])('a command that %s gets %i warnings', async (_, count, initial, add) => {
-  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
-  onTestFinished(() => warn.mockRestore());
-  const { commands } = Object(
-    testMachine(Object({ name: 'm', state: () => structuredClone(initial), commands: { add } })),
-  );
-  for (const n of [1, 0, 0]) await commands.add(n);
-  const warning = [expect.stringMatching(/add returned a new state/), 'RaftWarning'];
-  expect(warn.mock.calls).toEqual(Array(count).fill(warning));
+it('lets a command that has changed the state return something like it', async () => {
+  const add = (state: { total: number }, n: number) => {
+    state.total += n;
+    return { total: n };
+  };
+  const { commands } = testMachine(defineMachine({ name: 'm', state: () => ({ total: 0 }), commands: { add } }));
+  expect([await commands.add(1), await commands.add(0)]).toEqual([{ total: 1 }, { total: 0 }]);
+});
+
+it('refuses a reducer also if the state is too large for a trial', async () => {
+  const state = () => Array<number>(20_000).fill(0);
+  const { commands } = testMachine(defineMachine({ name: 'm', state, commands: { add: (ids) => [...ids, 1] } }));
+  await expect(commands.add()).rejects.toEqual(failure('The command m.add returned a new state'));
+});
+
+describe("a module's cache", () => {
+  const createShop = () => ({ rows: [{ price: 1 }], byId: new Map([['a', { price: 1 }]]), tags: new Set([{ n: 1 }]) });
+  type Shop = ReturnType<typeof createShop>;
+  const start = (read: (state: Shop) => unknown) =>
+    testMachine(defineMachine({ name: 'm', state: createShop, commands: { read }, queries: { read } }));
+
+  describe.for(['commands', 'queries'] as const)('in %s', (kind) => {
+    it.for<[string, (state: Shop) => unknown, (kept: never) => unknown]>([
+      ['a row of an array', (state) => state.rows[0], (row: { price: number }) => ({ ...row })],
+      ['a row of a Map', (state) => state.byId.get('a'), (row: { price: number }) => row.price],
+      ['an item of a Set', (state) => [...state.tags][0], (tag: { missing?: number }) => tag.missing],
+      ['a Map', (state) => state.byId, (rows: Shop['byId']) => rows.size],
+    ])('must not keep %s', async ([, select, read]) => {
+      let kept: unknown;
+      const subject = start((state) => {
+        kept ??= select(state);
+        return read(kept as never);
+      });
+      await expect(subject[kind].read()).rejects.toEqual(failure('m.read used an object that your module has kept'));
+    });
+  });
+
+  it('may be a WeakMap whose key is the state', async () => {
+    const caches = new WeakMap<Shop, Shop['rows']>();
+    const { commands } = start((state) => caches.getOrInsert(state, [...state.rows]).map((row) => ++row.price));
+    expect([await commands.read(), await commands.read()]).toEqual([[2], [3]]);
+  });
+
+  it('may be a mock that the test reads between calls', async () => {
+    const log = vi.fn();
+    const { commands } = start((state) => void log(state));
+    await commands.read();
+    expect(log.mock.calls[0]?.[0].rows[0].price).toBe(1);
+    await commands.read();
+  });
 });

@@ -1,7 +1,8 @@
 import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import { performance as nodePerformance } from 'node:perf_hooks';
-import { readCommandClock } from '../../machines/defined/command-clock.ts';
+import { COMMAND_NOW, findTemporal, readCommandClock } from '../../machines/defined/command-clock.ts';
+import { replaceProperty } from '../../machines/defined/command-globals.ts';
 
 /** A use of the clock or of random numbers. */
 export interface ForbiddenCall {
@@ -11,9 +12,13 @@ export interface ForbiddenCall {
   readonly stack: string;
 }
 
+const TEMPORAL_CLOCKS = Object.keys(COMMAND_NOW).filter((key) => key !== 'timeZoneId');
+
 /** Looks the objects up each time, because fake timers replace them. */
 function listForbiddenMethods(): readonly (readonly [ownerName: string, owner: object, keys: readonly string[]])[] {
+  const temporalNow = findTemporal()?.Now ?? COMMAND_NOW;
   return [
+    ['Temporal.Now', temporalNow, temporalNow === COMMAND_NOW ? [] : TEMPORAL_CLOCKS],
     ['Math', Math, ['random']],
     ['performance', performance, ['now']],
     ['performance', nodePerformance, ['now']],
@@ -49,11 +54,11 @@ export function trapGlobals(report: (call: ForbiddenCall) => void, includesImpor
       return Reflect.construct(target, args, newTarget);
     },
   });
-  const undoSteps = [replaceProperty(globalThis, 'Date', trappedDate)];
+  const undoSteps = [replaceProperty(globalThis, 'Date', { value: trappedDate })];
   for (const [ownerName, owner, keys] of listForbiddenMethods()) {
     for (const key of keys) {
       const trapped = new Proxy(Reflect.get(owner, key), { apply: createTrap(`${ownerName}.${key}()`) });
-      undoSteps.unshift(replaceProperty(owner, key, trapped));
+      undoSteps.unshift(replaceProperty(owner, key, { value: trapped }));
     }
   }
   if (includesImports) syncBuiltinESMExports();
@@ -61,11 +66,4 @@ export function trapGlobals(report: (call: ForbiddenCall) => void, includesImpor
     for (const undo of undoSteps) undo();
     if (includesImports) syncBuiltinESMExports();
   };
-}
-
-/** Returns a function that undoes the change. A property that the runtime protects stays as it is. */
-function replaceProperty(owner: object, key: string, value: unknown): () => void {
-  const original = Object.getOwnPropertyDescriptor(owner, key);
-  Reflect.defineProperty(owner, key, { value, configurable: true, writable: true });
-  return () => (original ? Reflect.defineProperty(owner, key, original) : Reflect.deleteProperty(owner, key));
 }

@@ -26,10 +26,10 @@ describe('a command', () => {
     );
   });
 
-  it('that overflows the stack stops the node, because another node may have more', () => {
+  it('that overflows the stack rejects its caller like any other throw', () => {
     const recurse = (): number => recurse() + 1;
     const { apply } = start({ name: 'm', state: () => ({}), commands: { recurse } });
-    expect(() => apply('m.recurse')).toThrow('so the node stopped');
+    expect(() => apply('m.recurse')).toThrow(failure('machine-error', 'Maximum call stack size exceeded'));
   });
 
   it.each(['"call stack size"', '{"toString":1}', '{"name":"RangeError","message":"Invalid string length"}'])(

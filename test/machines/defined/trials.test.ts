@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import type { DefinedMachine } from '../../../src/machines/defined/defined-machine.ts';
 import { decodeResponse } from '../../../src/machines/defined/protocol.ts';
-import { WriteTrials } from '../../../src/machines/defined/write-trials.ts';
+import { Trials } from '../../../src/machines/defined/trials.ts';
 import { toDefinedType } from '../../../src/machines/machine-type.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 
@@ -19,7 +19,7 @@ function start(jobs = [2, 1]) {
   const timers = { stamp: (state: State) => state.jobs.pop() };
   const machine = toDefinedType({ name: 'm', state: () => ({ jobs }), commands, queries, timers }).create();
   const clock = { ms: 0, nowMs: () => clock.ms };
-  const served = Object.assign(machine as DefinedMachine, { trials: new WriteTrials(clock), warn: vi.fn() });
+  const served = Object.assign(machine as DefinedMachine, { trials: new Trials(clock), warn: vi.fn() });
   const apply = (name: string) => served.apply(logIndex(1), encodeUtf8(`m.${name}`), 0, 5_000);
   return { machine: served, clock, apply, query: (name: string) => decodeResponse(served.query(encodeUtf8(name))) };
 }
@@ -47,7 +47,7 @@ it('logs once that a command changed the state and then threw', () => {
 
 it('limits the time for trials, and the size of the state', () => {
   const { clock } = start();
-  const [trials, run] = [new WriteTrials(clock), vi.fn()];
+  const [trials, run] = [new Trials(clock), vi.fn()];
   for (let i = 0; i < 2_000; i++) trials.catches('query', {}, run);
   expect(run.mock.calls.length).toBeLessThan(510);
 
