@@ -96,6 +96,10 @@ export class SessionMachine {
     return { type: 'answered', index, term, response };
   }
 
+  hasApplied(place: SessionPlace): boolean {
+    return this.#table.hasApplied(place);
+  }
+
   #decide(place: SessionPlace | Format1Place, index: LogIndex): SessionDecision {
     // Only the entries of data format 1 lack `openedAt`.
     if ('openedAt' in place) return this.#table.decide(place, index);

@@ -126,6 +126,11 @@ export class SessionTable {
     return this.#decideForSession(session, place);
   }
 
+  /** Whether the table remembers that it has applied the command. Unlike `decide`, it changes nothing. */
+  hasApplied({ session, sequence }: SessionPlace): boolean {
+    return this.#sessions.get(session)?.cachedResponses.has(sequence) === true;
+  }
+
   /** Records the response to a command for which `decide` returned `apply`. */
   recordResponse(
     place: Pick<SessionPlace, 'session' | 'sequence'>,
