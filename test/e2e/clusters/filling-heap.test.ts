@@ -36,3 +36,37 @@ it('reports a filling heap until data is deleted, however large the young genera
   expect(readLiveMib(empty)).toBeLessThan(40);
   expect(warnings).toEqual([expect.stringContaining('NODE_OPTIONS=--max-old-space-size=256')]);
 });
+
+const QUEUE_PROGRAM = `
+  import { setTimeout as sleep } from 'node:timers/promises';
+  import { defineMachine, startNode } from ${JSON.stringify(new URL('../../../dist/index.js', import.meta.url))};
+  const add = (jobs, job) => void jobs.push(job);
+  const take = (jobs, count) => void jobs.splice(0, count);
+  const machine = defineMachine({ name: 'queue', version: 1, state: () => [], commands: { add, take } });
+  const lines = [];
+  const logger = { info: (text) => lines.push(text), warn: (text) => lines.push(text) };
+  const node = await startNode({ machine, dataDir: process.argv[1], listen: '127.0.0.1:0', logger });
+  const call = (name, input) => node.commands[name](input, { timeoutMs: 20_000 }).then(() => 'ok', ({ code }) => code);
+  const waitFor = async (text) => {
+    for (gc(); !lines.join().includes(text); ) await sleep(50);
+  };
+  const outcomes = {};
+  const ballast = [];
+  for (gc(); process.memoryUsage().heapUsed < 0.77 * 128 * 2 ** 20; gc())
+    for (let i = 0; i < 4; i++) ballast.push(new Array(2 ** 17).fill(0.5));
+  await waitFor('% full');
+  outcomes.addToSmallState = await call('add', 'job');
+  for (let i = 0; i < 12; i++) outcomes.addToLargeState = await call('add', String(i).padEnd(900_000));
+  outcomes.take = await call('take', 1);
+  ballast.length = 0;
+  await waitFor('heap usage is down');
+  outcomes.addWithRoom = await call('add', 'job');
+  await node.stop();
+  console.log(JSON.stringify(outcomes));`;
+
+it('refuses only the commands that add to a large state, and only while the heap is full', async () => {
+  const args = ['--max-old-space-size=128', '--expose-gc', '--input-type=module', '--eval', QUEUE_PROGRAM];
+  const { stdout } = await execa(process.execPath, [...args, temporaryDirectory()], { timeout: 50_000 });
+  const expected = { addToSmallState: 'ok', addToLargeState: 'state-full', take: 'ok', addWithRoom: 'ok' };
+  expect(JSON.parse(stdout)).toEqual(expected);
+});

@@ -36,7 +36,7 @@ describe('a command is refused by a leader and by testMachine', () => {
   const keptNow = Date.now;
   class Moment extends Date {}
   const days = new Intl.DateTimeFormat('en-CA');
-  const yesterdayMs = Date.now() - DAY_MS;
+  const yesterday = new Date(Date.now() - DAY_MS);
   const throwCode = (code: string) => {
     throw Object.assign(new Error(), { code });
   };
@@ -44,7 +44,7 @@ describe('a command is refused by a leader and by testMachine', () => {
   describe.for<[string, () => unknown]>([
     ['new Date()', () => new Date()],
     ['the year of Date()', () => Date().slice(11, 15)],
-    ['a comparison with a deadline', () => Number(new Date()) > yesterdayMs],
+    ['a comparison with a deadline', () => new Date() > yesterday],
     ['a kept Date.now', () => keptNow()],
     ['a subclass of Date', () => new Moment().getTime()],
     ["Intl's default date", () => days.format()],
