@@ -208,6 +208,13 @@ describe('Temporal.Now', () => {
     await expect(queries.read()).rejects.toEqual(failure('usage', 'calls Temporal.Now.plainDateISO()'));
   });
 
+  it('may be frozen', () => {
+    vi.stubGlobal('Temporal', Object.freeze({ Now: {} }));
+    onTestFinished(() => void vi.unstubAllGlobals());
+    expect(startLeader(define(() => Date.now())).run(undefined, 5)).toBe(5);
+    expect(Date.now()).toBeGreaterThan(5);
+  });
+
   it('may be missing', async () => {
     vi.stubGlobal('Temporal', undefined);
     onTestFinished(() => void vi.unstubAllGlobals());
