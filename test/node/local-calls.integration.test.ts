@@ -1,6 +1,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel';
-import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest';
+import { describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { defineMachine, type StartNodeOptions, startNode } from '../../src/index.ts';
+import { DefinedMachine } from '../../src/machines/defined/defined-machine.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
@@ -13,7 +14,6 @@ const machine = defineMachine({
   state: () => ({ count: 0 }),
   commands: {
     add: (state) => ++state.count,
-    crash: () => 'x'.repeat(2 ** 31),
   },
   queries: {
     state: (state) => state,
@@ -90,7 +90,9 @@ describe('node.watch', () => {
     await node.commands.add(undefined, PATIENT);
     await expect(low.next()).rejects.toMatchObject({ code: 'machine-error', message: 'Too high' });
     expect((await high.next()).value).toBe(1);
-    await node.commands.crash(undefined, PATIENT).catch(() => {});
+    vi.spyOn(DefinedMachine.prototype, 'apply').mockThrowOnce(new Error('Broken'));
+    onTestFinished(() => void vi.restoreAllMocks());
+    await node.commands.add(undefined, PATIENT).catch(() => {});
     await expect(high.next()).rejects.toMatchObject({ code: 'stopping', cause: await node.stopped });
   });
 });
