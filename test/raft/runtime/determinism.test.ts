@@ -201,7 +201,6 @@ describe('a clean stop', () => {
     const shop = await startShop();
     await shop.send('buy 5');
     expect(await shop.restart({ limit: 4 })).toBe(50);
-    expect(shop.getStats().replayMismatch).toBeUndefined();
   });
 
   it('keeps the past from code that now fails on it', async () => {
@@ -287,7 +286,6 @@ describe('a replay after a crash', () => {
       expect(shop.countSnapshots()).toBe(1);
     }
     expect(await shop.crash()).toBe(60);
-    expect(shop.getStats().replayMismatch).toBeUndefined();
   });
 
   it.each([
@@ -302,7 +300,7 @@ describe('a replay after a crash', () => {
     expect(await shop.crash()).toBe(50);
   });
 
-  it('only reports a mismatch that 0.13.0 has recorded, until the old code is back', async () => {
+  it('accepts the results that 0.13.0 has served after a mismatch, and checks them from then on', async () => {
     const shop = await startShop();
     await shop.send('buy 5');
     shop.cluster.kill(shop.node);
@@ -313,9 +311,8 @@ describe('a replay after a crash', () => {
 
     expect(await shop.start({ limit: 4 })).toBe(0);
     await shop.send('buy 1');
-    expect(shop.getStats().replayMismatch).toMatchObject({ isInSnapshot: false });
-    expect(await shop.restart()).toBe(60);
-    expect(shop.getStats().replayMismatch).toBeUndefined();
+    expect(await shop.crashAndFail({})).toContain('different results');
+    expect(await shop.crash({ limit: 4 })).toBe(10);
   });
 
   it('ignores the texts of errors, and ends before a stale read', async () => {
@@ -323,7 +320,6 @@ describe('a replay after a crash', () => {
     await shop.send('buy 7');
     await shop.send('buy 1', 600);
     expect(await shop.crash({ refusal: 'too many seats' })).toBe(6_000);
-    expect(shop.getStats().replayMismatch).toBeUndefined();
   });
 
   it('starts from a snapshot after seconds of apply time, and checks the entries after it', async () => {

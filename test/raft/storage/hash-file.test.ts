@@ -3,7 +3,7 @@ import { logIndex, term } from '../../../src/raft/model/brands.ts';
 import { HashFile } from '../../../src/raft/storage/hash-file.ts';
 import { FakeDisk } from '../../../src/testing/sim/world/disk.ts';
 
-const EMPTY = { mismatch: undefined, state: undefined, windows: [] };
+const EMPTY = { state: undefined, windows: [] };
 const createRecord = (after: number, through = after + 1) => ({
   after: logIndex(after),
   through: logIndex(through),
@@ -11,16 +11,12 @@ const createRecord = (after: number, through = after + 1) => ({
   hash: 7,
 });
 
-it('keeps a mismatch across a power loss, but only for its own data directory', async () => {
-  for (let seed = 1; seed <= 10; seed++) {
-    const disk = new FakeDisk({ seed });
-    const file = new HashFile(disk.mount(), 'own');
-    await file.open(EMPTY);
-    await file.saveMismatch(createRecord(3));
-    disk.powerLoss();
-    expect((await new HashFile(disk.mount(), 'own').read()).mismatch).toEqual(createRecord(3));
-    expect(await new HashFile(disk.mount(), 'other').read()).toEqual(EMPTY);
-  }
+it('reads only the hashes of its own data directory', async () => {
+  const disk = new FakeDisk({ seed: 1 }).mount();
+  const stored = { state: createRecord(3), windows: [createRecord(3)] };
+  await new HashFile(disk, 'own').open(stored);
+  expect(await new HashFile(disk, 'own').read()).toEqual(stored);
+  expect(await new HashFile(disk, 'other').read()).toEqual(EMPTY);
 });
 
 it('overwrites the unfinished window, and the oldest once it is full', async () => {
