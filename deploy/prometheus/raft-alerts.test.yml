@@ -446,21 +446,12 @@ tests:
               summary: The logs of shop conflict. Acknowledged writes may be missing.
               action: Either side may be right, as after a node was restored from a copy. Copy all data directories and compare them with `raft log diff`, then follow `raft status`.
 
-  - name: a replay differs in one cluster, and the state of another cannot be saved
+  - name: the state of one cluster cannot be saved
     interval: 5s
     input_series:
-      - { series: 'raft_replay_differs_index{job="shop", instance="a"}', values: 128x100 }
-      - { series: 'raft_replay_differs_index{job="queue", instance="b"}', values: 0x100 }
       - { series: 'raft_is_state_unsavable{job="shop", instance="a"}', values: 0x100 }
       - { series: 'raft_is_state_unsavable{job="queue", instance="b"}', values: 1x100 }
     alert_rule_test:
-      - eval_time: 1m
-        alertname: RaftReplayDiffers
-        exp_alerts:
-          - exp_labels: { job: shop, severity: critical }
-            exp_annotations:
-              summary: After a restart, the log of shop gave different results than at first.
-              action: raft status
       - eval_time: 1m
         alertname: RaftStateUnsavable
         exp_alerts:

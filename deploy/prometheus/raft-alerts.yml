@@ -226,14 +226,6 @@ groups:
           summary: The logs of {{ $labels.job }} conflict. Acknowledged writes may be missing.
           action: Either side may be right, as after a node was restored from a copy. Copy all data directories and compare them with `raft log diff`, then follow `raft status`.
 
-      - alert: RaftReplayDiffers
-        expr: max by (job) (raft_replay_differs_index) > 0
-        labels:
-          severity: critical
-        annotations:
-          summary: After a restart, the log of {{ $labels.job }} gave different results than at first.
-          action: raft status
-
       # The counter catches a command that throws only now and then.
       - alert: RaftTimerFails
         expr: max by (job) (raft_failing_timers) > 0 or max by (job) (increase(raft_timer_errors_total[5m])) > 0

@@ -131,9 +131,6 @@ function renderMachineMetrics(status: NodeStatus, stats: ServiceStats): readonly
     renderGauge('raft_has_log_conflict', 'Whether a leader lacked a committed entry, or a term had two leaders.', [
       [stats.logConflict === undefined ? 0 : 1],
     ]),
-    renderGauge('raft_replay_differs_index', 'Index by which a replay gave other results than the first run, or 0.', [
-      [stats.replayMismatch?.through ?? 0],
-    ]),
     renderCounter('raft_state_repairs_total', "Times that this node took the leader's state.", repairs?.count ?? 0),
     renderGauge('raft_repaired_index', 'Range of entries that differed before the first repair, or 0.', [
       [repairs?.kept === undefined ? 0 : repairs.kept.after + 1, { bound: 'first' }],

@@ -62,7 +62,6 @@ const RULES: readonly HealthRule[] = [
   performanceRules.findWriteSaturation,
   availabilityRules.findUnfinishedJoins,
   availabilityRules.findNodesNotAdded,
-  dataRules.findReplayMismatches,
   dataRules.findDivergedStates,
   dataRules.findRepairedStates,
   dataRules.findUnsavableStates,

@@ -32,7 +32,7 @@ export type Suggestion =
   | PlannedStep
   | typeof PLANNED_STEPS;
 
-const DATA_RISKS: readonly ProblemCode[] = ['log-lost', 'log-conflict', 'states-differ', 'replay-differs'];
+const DATA_RISKS: readonly ProblemCode[] = ['log-lost', 'log-conflict', 'states-differ'];
 
 /** Whether any node may hold the only copy of an acknowledged write, even while there is a leader. */
 export function hasDataAtRisk(problems: readonly Pick<Problem, 'code'>[]): boolean {

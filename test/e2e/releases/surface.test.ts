@@ -6,6 +6,7 @@ const EXPECTED: readonly RegExp[] = [
   /^(createClient\(0\)|connect\(1\)|ClientOptions)\.session is missing$/,
   /^ServiceStats\.(electionTimeoutMs|applyBacklogMs|writes|contacts|watches|leases|locks) is now required$/,
   /^ServiceStats\.(snapshotIndex|membersBeforeEvents|transfers|moves|removals|electionsWon) is now required$/,
+  /[rR]eplayMismatch.* is missing$|^there is no metric raft_replay_differs_index gauge$/,
 ];
 
 it('everything that programs could rely on in the last release is still there', async () => {

@@ -48,7 +48,6 @@ const REPORT: NodeReport = {
     leases: 63,
     locks: { count: 64, first: [] },
     differences: [{ id: nodeId('3'), after: logIndex(71), through: logIndex(72) }],
-    replayMismatch: { after: logIndex(73), through: logIndex(74), isInSnapshot: false },
     repairs: { count: 76, kept: { file: '', after: logIndex(76), through: logIndex(78) } },
     timers: { commandErrors: 75, problems: ['a', 'b'].map((name) => ({ name, kind: 'overdue', message: '' })) },
     process: { cpu: 0.81, cpuMs: 82_500, memoryBytes: 83, heap: { liveBytes: 84, bytesMax: 85, isAlmostFull: false } },

@@ -18,7 +18,6 @@ const RANGE = { after: logIndex(1), through: logIndex(2) };
 describe.each([
   ['nothing else is wrong', {}, 'safe'],
   ['states differ', { differences: [{ id: nodeId('1'), ...RANGE }] }, 'decision'],
-  ['a replay differs', { replayMismatch: { ...RANGE, isInSnapshot: false } }, 'decision'],
   ['logs conflict', { logConflict: { leaderId: nodeId('1'), term: term(1), index: logIndex(2) } }, 'decision'],
   ['a log is lost', { disk: { ...statsWith({}).disk, isLogLost: true } }, 'decision'],
 ] as const)('if %s', (_, stats, risk) => {

@@ -20,7 +20,6 @@ const DATA_CODES: readonly ProblemCode[] = [
   'log-lost',
   'log-conflict',
   'states-differ',
-  'replay-differs',
 ];
 const DRASTIC_TEXT = /lost data|truncated|rejoin|raft recover|snapshot restore|log repair|--force/;
 

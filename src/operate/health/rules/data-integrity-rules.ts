@@ -223,23 +223,6 @@ export function findRepairedStates({ nodes }: Observation): readonly Finding[] {
   return [{ code: 'state-repaired', nodes: affected, message, suggestions }];
 }
 
-/** Reports nodes on which the log gave other results after a restart. They may well agree with each other. */
-export function findReplayMismatches(observation: Observation): readonly Finding[] {
-  const nodes = observation.nodes.filter(({ report }) => report?.stats.replayMismatch !== undefined);
-  const mismatches = nodes.flatMap(({ report }) => report?.stats.replayMismatch ?? []);
-  const [first] = mismatches.toSorted((a, b) => a.through - b.through);
-  if (first === undefined) return [];
-  const message = `On ${formatNodeNames(nodes)}, a replay gave different results than the first run, starting between entries ${first.after + 1} and ${first.through}: the machine's code has changed without a new version, runs on another version of Node, or is not deterministic.`;
-  const isPermanent = mismatches.some(({ isInSnapshot }) => isInSnapshot);
-  const suggestions = [
-    isPermanent
-      ? `A snapshot already has the new results. To undo them, restore a backup with the previous code: ${suggest('snapshot restore', [{ help: true }])}`
-      : 'Deploy the previous code, on the previous version of Node, to get the original results back, then make the change as a new version.',
-    `${isPermanent ? 'To' : 'If these nodes are already back on the previous code, or to'} accept the new results: stop each in turn, delete the file "hashes" in its data directory, and start it again.`,
-  ];
-  return [{ code: 'replay-differs', nodes, message, suggestions }];
-}
-
 export function findUnsavableStates(observation: Observation): readonly Finding[] {
   const nodes = observation.nodes.filter(({ report }) => report?.stats.unsavableState !== undefined);
   const reason = nodes[0]?.report?.stats.unsavableState?.reason;

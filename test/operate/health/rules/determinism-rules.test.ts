@@ -14,19 +14,6 @@ function findProblems(stats: Partial<ServiceStats>) {
   return buildOverview(observation, { isLocal: false }).problems;
 }
 
-it.each([
-  [false, 'Deploy the previous code'],
-  [true, 'restore a backup'],
-])('a different replay is reported first (in a snapshot: %s)', (isInSnapshot, advice) => {
-  const problems = findProblems({
-    replayMismatch: { ...RANGE, isInSnapshot },
-    differences: [{ id: nodeId('3'), ...RANGE }],
-  });
-  expect(problems).toMatchObject([{ code: 'replay-differs', nodes: ['node1', 'node2'] }, { code: 'states-differ' }]);
-  expect(problems[0]?.suggestions[0]).toContain(advice);
-  expect(problems[0]?.suggestions[1]?.includes('already back')).toBe(!isInSnapshot);
-});
-
 it('a node of a defined machine is left to its repair, and what prevents that is named', () => {
   const repairs = { count: 0, obstacle: 'No room.' };
   const [problem] = findProblems({ machineNowMs: 0, repairs, differences: [{ id: nodeId('3'), ...RANGE }] });
