@@ -85,7 +85,8 @@ async function runOnce(life: Life, start: Start): Promise<RunEnd> {
   try {
     node = await openNode({ ...options, ...start }, life);
   } catch (error) {
-    return { ...end, error: toRaftError(error) };
+    const failure = toRaftError(error);
+    return signal.aborted && failure.code === 'stopping' ? end : { ...end, error: failure };
   }
   life.onStarted(node);
   let unsubscribe = (): void => {};

@@ -6,25 +6,30 @@ import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
 
-function defineBank(fee: number, fields = {}) {
+function defineBank(fee: number, fields = {}, onWithdraw = () => {}) {
   return defineMachine({
     name: 'bank',
     version: 1,
     state: () => ({ balance: 100, ...fields }),
-    commands: { withdraw: (state, amount: number) => (state.balance -= amount + fee) },
+    commands: {
+      withdraw(state, amount: number) {
+        onWithdraw();
+        state.balance -= amount + fee;
+        return state.balance;
+      },
+    },
   });
 }
 
-/** Withdraws 10, and returns the balance or the reason why the node has stopped. It leaves `dataDir` as a crash would. */
+/** Withdraws 10, and returns the balance or the reason why the start failed. It leaves `dataDir` as a crash would. */
 async function withdraw(dataDir: string, machine: ReturnType<typeof defineBank>, acceptReplay?: number) {
-  const options = { machine, dataDir, acceptReplay, listen: '127.0.0.1:0', onFailure() {} };
+  const options = { machine, dataDir, acceptReplay, listen: '127.0.0.1:0' };
   const node = await startNode(options).catch((error: RaftError) => error);
   if (node instanceof Error) return node;
-  const result = await node.commands.withdraw(10, PATIENT).catch(() => node.stopped);
+  const result = await node.commands.withdraw(10, PATIENT);
   const copy = temporaryDirectory();
   cpSync(dataDir, copy, { recursive: true, filter: (path) => !/lock|\.tmp/.test(path.slice(dataDir.length)) });
   await node.stop();
-  if (typeof result !== 'number') return result;
   for (const name of ['snapshots', 'log']) rmSync(join(dataDir, name), { recursive: true, force: true });
   cpSync(copy, dataDir, { recursive: true });
   return result;
@@ -32,7 +37,7 @@ async function withdraw(dataDir: string, machine: ReturnType<typeof defineBank>,
 
 const findIndex = (error: unknown) => Number(/--accept-replay (\d+)/.exec(String(Object(error).suggestions))?.[1]);
 
-it('edited code takes no command until its results are accepted, and then only that edit', async () => {
+it('edited code does not start until its results are accepted, and then only that edit', async () => {
   const dataDir = temporaryDirectory();
   expect(await withdraw(dataDir, defineBank(1))).toBe(89);
 
@@ -45,6 +50,25 @@ it('edited code takes no command until its results are accepted, and then only t
   expect(await withdraw(dataDir, defineBank(5), index)).toBe(55);
   expect(await withdraw(dataDir, defineBank(5))).toBe(40);
   expect(await withdraw(dataDir, defineBank(9), index)).toMatchObject({ code: 'configuration' });
+});
+
+it('a start can be cancelled during its replay, and the next one checks that replay', async () => {
+  const dataDir = temporaryDirectory();
+  for (let count = 0; count < 3; count++) await withdraw(dataDir, defineBank(1));
+  const cancel = new AbortController();
+  let runs = 0;
+  const machine = defineBank(1, {}, () => {
+    runs++;
+    cancel.abort();
+    // A batch ends after 10 ms.
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
+  });
+
+  const starting = startNode({ machine, dataDir, listen: '127.0.0.1:0', signal: cancel.signal });
+  await expect(starting).rejects.toMatchObject({ code: 'stopping', message: 'Node startup was cancelled.' });
+  expect(runs).toBeLessThan(3);
+  expect(await withdraw(dataDir, defineBank(5))).toMatchObject({ code: 'configuration' });
+  expect(await withdraw(dataDir, defineBank(1))).toBe(56);
 });
 
 it('a new key in state() is accepted through the variable', async () => {
