@@ -2,6 +2,9 @@ import { cpSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { defineMachine, type RaftError, startNode } from '../../src/index.ts';
+import { requirePresent } from '../../src/lib/assert.ts';
+import { eventually } from '../support/eventually.ts';
+import { reservePorts } from '../support/reserve-ports.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
@@ -50,6 +53,31 @@ it('edited code does not start until its results are accepted, and then only tha
   expect(await withdraw(dataDir, defineBank(5), index)).toBe(55);
   expect(await withdraw(dataDir, defineBank(5))).toBe(40);
   expect(await withdraw(dataDir, defineBank(9), index)).toMatchObject({ code: 'configuration' });
+});
+
+it('an edit of a cleanly stopped member fails its start until it is accepted', async () => {
+  const peers = (await reservePorts(2)).map((port) => `127.0.0.1:${port}`);
+  const [own, other] = peers.map((listen) => ({ dataDir: temporaryDirectory(), listen, peers, autoJoin: true }));
+  const original = defineBank(1);
+  const edited = defineMachine({
+    ...original,
+    commands: { withdraw: (state, amount: number) => (state.balance -= amount) },
+  });
+  const options = requirePresent(own, 'the options');
+  await using _peer = await startNode({ ...requirePresent(other, 'the options'), machine: original });
+  {
+    await using node = await startNode({ ...options, machine: original });
+    await node.commands.withdraw(10, PATIENT);
+    const { lastIndex } = node.status();
+    await eventually(
+      'the node has applied the command',
+      async () => node.status().lastApplied >= lastIndex || undefined,
+    );
+  }
+
+  const refusal = await startNode({ ...options, machine: edited }).catch((error: RaftError) => error);
+  expect(refusal).toMatchObject({ code: 'configuration' });
+  await (await startNode({ ...options, machine: edited, acceptReplay: findIndex(refusal) })).stop();
 });
 
 it('a start can be cancelled during its replay, and the next one checks that replay', async () => {

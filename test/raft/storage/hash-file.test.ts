@@ -19,6 +19,12 @@ it('reads only the hashes of its own data directory', async () => {
   expect(await new HashFile(disk, 'other').read()).toEqual(EMPTY);
 });
 
+it.each([undefined, { hash: 2 ** 32 - 1, after: 9 }])("keeps the commands' text beside the keys: %o", async (text) => {
+  const file = new HashFile(new FakeDisk({ seed: 1 }).mount(), 'own');
+  await file.saveStateKeys({ version: 2, hash: 7, text });
+  expect(await file.readStateKeys()).toEqual({ version: 2, hash: 7, text });
+});
+
 it('overwrites the unfinished window, and the oldest once it is full', async () => {
   const file = new HashFile(new FakeDisk({ seed: 1 }).mount(), 'own');
   const windows = Array.from({ length: 8_192 }, (_, after) => createRecord(after));
