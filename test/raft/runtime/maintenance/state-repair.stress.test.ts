@@ -85,13 +85,7 @@ it.each(SEEDS)('repairs under crashes, elections and compaction apply each sale 
     expect(cluster.nodes.flatMap(({ failure }) => failure ?? [])).toEqual([]);
   }
   const { acknowledged, sent } = await stopSelling();
-  await wait(5_000);
-  // A node that distrusts the leader needs the restart that its status advises.
-  for (const node of cluster.nodes) {
-    if (tills.getRepairs(node).obstacle === undefined) continue;
-    await outcomeOf(cluster, serverOf(node).stop());
-    await tills.start(node);
-  }
+  await tills.send('quote');
   await expectEqualNodes(tills);
   expect(tills.lines.filter((line) => line.includes("took the leader's state")).length).toBeGreaterThan(2);
   expect(await tills.read(tills.first, 'sales')).toSatisfy((sales) => sales >= acknowledged && sales <= sent);

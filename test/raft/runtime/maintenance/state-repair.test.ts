@@ -385,4 +385,13 @@ describe('a change of leader', () => {
     await tills.waitForRepairs(second);
     expect(await tills.readAll()).toEqual([10, 11, 11]);
   });
+
+  it('to a node that differed before spreads its state once it has acknowledged a write', async () => {
+    const tills = await startWithUnrepaired('third');
+    await tills.lead(tills.third);
+    await tills.send('sell');
+    await tills.wait(20_000);
+    tills.cluster.kill(tills.third);
+    expect(await tills.read(await nextLeader(tills.cluster))).toBe(21);
+  });
 });
