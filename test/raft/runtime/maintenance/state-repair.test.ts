@@ -102,6 +102,18 @@ describe('a follower that differs', () => {
     expect(await outcomeOf(cluster, serverOf(third).readLog(logIndex(1)))).toHaveProperty('entries');
   });
 
+  it('still compacts its log, although each repair comes before a snapshot is due', async () => {
+    const tills = await startTills({ snapshotLogBytesMin: 4_000 });
+    const { cluster, third } = tills;
+    for (let count = 1; count <= 8; count++) {
+      for (let sent = 0; sent < 40; sent++) await tills.send('quote');
+      await tills.differOnce([third]);
+      await tills.waitForRepairs(third, count);
+    }
+    expect(serverOf(third).stats().snapshotIndex).toBeGreaterThan(0);
+    expect(await outcomeOf(cluster, serverOf(third).readLog(logIndex(1)))).not.toHaveProperty('entries.0.index', 1);
+  });
+
   it('replaces its own snapshot of the same index', async () => {
     const tills = await startTills();
     const { cluster, third } = tills;
