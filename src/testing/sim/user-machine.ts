@@ -122,12 +122,13 @@ function createGlobalsOverride(getWallMs: () => number, random: () => number) {
   });
   return <Args extends unknown[], Result>(call: (...args: Args) => Result) =>
     (...args: Args): Result => {
-      const realGlobals = [Date, Math.random] as const;
+      // A defined machine sets `Date.now` back to what it found, which is the simulated one.
+      const realGlobals = [Date, Date.now, Math.random] as const;
       [globalThis.Date, Math.random] = [simulatedDate, random];
       try {
         return call(...args);
       } finally {
-        [globalThis.Date, Math.random] = realGlobals;
+        [globalThis.Date, Date.now, Math.random] = realGlobals;
       }
     };
 }

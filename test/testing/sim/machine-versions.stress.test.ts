@@ -307,3 +307,9 @@ it('a node that has missed the end of an upgrade does not warn before it has cau
   expect(listVersions()).toEqual([2, 2, 2]);
   expect(lines.filter((line) => line.includes('finishUpgrade()'))).toEqual([]);
 });
+
+it('a simulation leaves the real clock in place', async () => {
+  const { now } = Date;
+  for (const seed of [1, 6]) await simulate({ seed, nodes: 3, durationMs: 5_000 });
+  expect(Date.now).toBe(now);
+});
