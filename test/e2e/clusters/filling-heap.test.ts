@@ -42,7 +42,11 @@ const QUEUE_PROGRAM = `
   import { defineMachine, startNode } from ${JSON.stringify(new URL('../../../dist/index.js', import.meta.url))};
   const add = (jobs, job) => void jobs.push(job);
   const take = (jobs, count) => void jobs.splice(0, count);
-  const machine = defineMachine({ name: 'queue', version: 1, state: () => [], commands: { add, take } });
+  const sweep = (jobs) => void jobs.splice(0, jobs.length, 'swept');
+  const timers = { sweep: (jobs) => (jobs[0] === 'due' ? 0 : undefined) };
+  const mark = (jobs) => void jobs.fill('due', 0, 1);
+  const commands = { add, take, sweep, mark };
+  const machine = defineMachine({ name: 'queue', version: 1, state: () => [], commands, timers, queries: { first: (jobs) => jobs[0] } });
   const lines = [];
   const logger = { info: (text) => lines.push(text), warn: (text) => lines.push(text) };
   const node = await startNode({ machine, dataDir: process.argv[1], listen: '127.0.0.1:0', logger });
@@ -58,6 +62,9 @@ const QUEUE_PROGRAM = `
   outcomes.addToSmallState = await call('add', 'job');
   for (let i = 0; i < 12; i++) outcomes.addToLargeState = await call('add', String(i).padEnd(900_000));
   outcomes.take = await call('take', 1);
+  await call('mark');
+  while ((await node.queries.first()) !== 'swept') await sleep(50);
+  outcomes.addAfterSweep = await call('add', 'job');
   ballast.length = 0;
   await waitFor('heap usage is down');
   outcomes.addWithRoom = await call('add', 'job');
@@ -67,6 +74,6 @@ const QUEUE_PROGRAM = `
 it('refuses only the commands that add to a large state, and only while the heap is full', async () => {
   const args = ['--max-old-space-size=128', '--expose-gc', '--input-type=module', '--eval', QUEUE_PROGRAM];
   const { stdout } = await execa(process.execPath, [...args, temporaryDirectory()], { timeout: 50_000 });
-  const expected = { addToSmallState: 'ok', addToLargeState: 'state-full', take: 'ok', addWithRoom: 'ok' };
-  expect(JSON.parse(stdout)).toEqual(expected);
+  const passed = { addToSmallState: 'ok', take: 'ok', addAfterSweep: 'ok', addWithRoom: 'ok' };
+  expect(JSON.parse(stdout)).toEqual({ ...passed, addToLargeState: 'state-full' });
 });
