@@ -156,6 +156,25 @@ describe('a follower that differs', () => {
     expect([decodeResponse(wrong), await outcomeOf(cluster, next)]).toEqual([11, 10]);
   });
 
+  it("keeps its program's watches through a long repair", async () => {
+    const tills = await startTills();
+    const { cluster, third } = tills;
+    const { saveFile } = SnapshotFiles.prototype;
+    vi.spyOn(SnapshotFiles.prototype, 'saveFile').mockImplementation(async function (this: SnapshotFiles, ...args) {
+      await serverOf(tills.first).command(encodeUtf8('quote'));
+      await pause(cluster, 15_000);
+      return await saveFile.apply(this, args);
+    });
+    await tills.differOnce([third]);
+    const opening = serverOf(third)[LOCAL].watch(REVENUE, {});
+    await outcomeOf(cluster, opening);
+    const watch = await opening;
+    const next = watch.next(await watch.next(undefined)).then((bytes) => bytes && decodeResponse(bytes));
+    next.catch(() => {});
+    await tills.waitForRepairs(third);
+    expect(await outcomeOf(cluster, next)).toBe(10);
+  });
+
   it('is not repaired during a log conflict', async () => {
     const tills = await startTills();
     vi.spyOn(ConflictGuard.prototype, 'conflict', 'get').mockReturnValue({ leaderId: tills.first.id, term: term(1) });
