@@ -82,7 +82,7 @@ it('a cancelled transfer does not happen later', async () => {
 it('a node that wins with a backlog hands over, and releases the commands that can be retried', async () => {
   const { cluster, leader, behind, fit, run } = await start();
   // Without pre-votes of its own, the other voter cannot win first.
-  cluster.kill(leader);
+  cluster.powerLoss(leader);
   cluster.pause(fit);
   await run(1_000);
   cluster.resume(fit);
