@@ -53,17 +53,26 @@ export class Trials {
     const handler = this.#handlers.getOrInsert(name, { readyAtMs: -Infinity, passCount: 0, hasFailed: false });
     if (handler.passCount >= passesMax && !handler.hasFailed) return false;
     const startMs = this.#clock.nowMs();
-    if (startMs < this.#nextSizeCheckAtMs) return false;
     const readyAtMs = Math.max(handler.readyAtMs, startMs - SAVED_MS_MAX / TIME_SHARE);
     if (startMs < readyAtMs && !handler.hasFailed) return false;
-    const before = tryListTokens(state);
-    if (before === undefined) this.#nextSizeCheckAtMs = startMs + SIZE_CHECK_INTERVAL_MS;
-    else if (isFaulty(before)) {
+    const before = this.listIfSmall(state);
+    if (before === undefined) return false;
+    if (isFaulty(before)) {
       handler.hasFailed = true;
       return true;
-    } else handler.passCount++;
+    }
+    handler.passCount++;
     handler.readyAtMs = readyAtMs + Math.max(this.#clock.nowMs() - startMs, TRIAL_MS_MIN) / TIME_SHARE;
     return false;
+  }
+
+  /** Returns undefined if the state is too large for a trial, or was a moment ago: finding that out can be slow. */
+  listIfSmall(state: unknown): readonly Token[] | undefined {
+    const nowMs = this.#clock.nowMs();
+    if (nowMs < this.#nextSizeCheckAtMs) return undefined;
+    const tokens = tryListTokens(state);
+    if (tokens === undefined) this.#nextSizeCheckAtMs = nowMs + SIZE_CHECK_INTERVAL_MS;
+    return tokens;
   }
 }
 

@@ -64,7 +64,6 @@ const QUEUE_PROGRAM = `
   outcomes.take = await call('take', 1);
   await call('mark');
   while ((await node.queries.first()) !== 'swept') await sleep(50);
-  outcomes.addAfterSweep = await call('add', 'job');
   ballast.length = 0;
   await waitFor('heap usage is down');
   outcomes.addWithRoom = await call('add', 'job');
@@ -74,6 +73,6 @@ const QUEUE_PROGRAM = `
 it('refuses only the commands that add to a large state, and only while the heap is full', async () => {
   const args = ['--max-old-space-size=128', '--expose-gc', '--input-type=module', '--eval', QUEUE_PROGRAM];
   const { stdout } = await execa(process.execPath, [...args, temporaryDirectory()], { timeout: 50_000 });
-  const passed = { addToSmallState: 'ok', take: 'ok', addAfterSweep: 'ok', addWithRoom: 'ok' };
+  const passed = { addToSmallState: 'ok', take: 'ok', addWithRoom: 'ok' };
   expect(JSON.parse(stdout)).toEqual({ ...passed, addToLargeState: 'state-full' });
 });

@@ -229,3 +229,18 @@ describe('Temporal.Now', () => {
     expect(await Object(testMachine(define(() => 1))).commands.run()).toBe(1);
   });
 });
+
+it('a command adds to the state only while that is large, which is checked once a minute', () => {
+  let nowMs = 0;
+  const machine = new DefinedMachine(define((state: State) => void state.rows.push(1)));
+  machine.trials = new Trials({ nowMs: () => nowMs });
+  const adds = () => machine.addsToState(encodeCall('m', 'run', undefined), 1, 0);
+  const state = machine.state as State;
+  expect(adds()).toBe(false);
+  state.rows = Array(20_000).fill(0);
+  expect(adds()).toBe(true);
+  state.rows = [];
+  expect(adds()).toBe(true);
+  nowMs = 60_000;
+  expect(adds()).toBe(false);
+});
