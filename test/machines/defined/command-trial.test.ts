@@ -120,6 +120,7 @@ describe('a command passes', () => {
     ['returns a lookup in an empty Map', () => new Map([[1, undefined]]), () => new Map()],
     ['returns a refusal from an empty object', () => ({ ok: false, reason: 'unknown' }), () => ({})],
     ['returns the state and a further field', (state: State) => ({ ...state, ok: true })],
+    ['returns defaults under an empty state', (state: object) => ({ theme: 'light', size: 12, ...state }), () => ({})],
     ['returns some jobs', () => ({ jobs: [1] }), jobs],
     ['returns a count of jobs', () => ({ jobs: 2 }), jobs],
     ['returns no jobs of either kind', () => ({ jobs: [], dead: [] }), () => ({ jobs: [1], dead: [] })],
