@@ -182,6 +182,9 @@ describe('a defined machine', () => {
     );
     // Without a snapshot, as after a crash, only the replay finds the command.
     rmSync(join(getOptions(0).dataDir, 'snapshots'), { recursive: true });
+    await expect(startNode({ machine: queue, ...getOptions(0) })).rejects.toThrow('lacks a command');
+    // Without recorded results, the start does not wait for the replay.
+    rmSync(join(getOptions(0).dataDir, 'hashes'));
 
     const node = await stopAfterTest(startNode({ machine: queue, ...getOptions(0) }));
     const whileFailing = await node.commands.add('mail', PATIENT).catch((error) => error);
