@@ -7,8 +7,9 @@ const EXPECTED: readonly RegExp[] = [
   /^ServiceStats\.(electionTimeoutMs|applyBacklogMs|writes|contacts|watches|leases|locks) is now required$/,
   /^ServiceStats\.(snapshotIndex|membersBeforeEvents|transfers|moves|removals|electionsWon) is now required$/,
   /[rR]eplayMismatch.* is missing$|^there is no metric raft_replay_differs_index gauge$/,
-  // The manual leaves the members of `ServerOptions` to the library.
+  // The manual leaves the members of `ServerOptions` and `Network` to the library.
   /^(ServerOptions|new Server\(0\))\.(machine\.|openStore\(\))/,
+  /^Server\.connect\(0\)\.open\(\)<0>\.forward\.snapshot is new/,
 ];
 
 it('everything that programs could rely on in the last release is still there', async () => {
