@@ -2,12 +2,12 @@
 // of etcd, Consul, Nomad or Vault.
 
 import type { AuditUser } from '../../inspect/etcd/kubernetes/key-audit.ts';
-import { formatOperation } from '../../inspect/log/entry/operation-labels.ts';
 import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/log/entry/preview.ts';
 import type { ForeignKeyChange } from '../../inspect/log/foreign/key-history.ts';
 import type { KeyChange } from '../../inspect/log/replay/log-replay.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
+import { formatOperation } from '../../machines/kv/operations.ts';
 import { fitsWidth } from '../tui/screen/text-width.ts';
 import { fitChange, formatValues, renderBelow } from './fit-change.ts';
 import { formatEntryTime } from './log-lines.ts';

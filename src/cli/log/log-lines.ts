@@ -1,6 +1,5 @@
 // Output of `raft log inspect` and `raft log verify`. A fact is a named piece of metadata about a log or a database.
 
-import { formatOperation } from '../../inspect/log/entry/operation-labels.ts';
 import type { InspectRow } from '../../inspect/log/entry/output-rows.ts';
 import { PREVIEW_CHARACTERS_MAX } from '../../inspect/log/entry/preview.ts';
 import type { ForeignKeyChange } from '../../inspect/log/foreign/key-history.ts';
@@ -15,6 +14,7 @@ import { pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { isPreallocated } from '../../logfmt/damage.ts';
 import { describeFlippedBit } from '../../logfmt/damaged-frame.ts';
+import { formatOperation } from '../../machines/kv/operations.ts';
 import type { Output } from '../io/output.ts';
 import { fitToWidth } from '../io/output.ts';
 import { hanging, paragraph } from '../io/paragraph.ts';

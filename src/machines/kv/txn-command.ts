@@ -10,9 +10,9 @@ import {
   type ParseResult,
   rejectCommand,
 } from './command-fields.ts';
-import { isValidTtl, TTL_RANGE_TEXT } from './lease-command.ts';
+import { findTtlProblem, isValidStart, START_TEXT } from './key-lifetime.ts';
+import { parseChange } from './operations/changes.ts';
 import type { TxnCommand } from './protocol.ts';
-import { isValidStart, parseWrite, START_TEXT } from './write-command.ts';
 
 const FIELDS = ['op', 'conditions', 'changes', 'ttlMs', 'lease'];
 
@@ -33,20 +33,16 @@ export function parseTxn(fields: CommandFields, level = LEVEL_MAX): ParseResult<
     if (isPlainWrite(change)) continue;
     if (level < DEADLINE_LEVEL)
       return rejectCommand('a change is {"op":"put","key","value"} or {"op":"delete","key"}, with texts');
-    const parsed = parseWrite(Object(change));
+    const parsed = parseChange(Object(change), level);
     if (!parsed.ok) return parsed;
   }
   if (!isValidStart(startMs)) return rejectCommand(START_TEXT);
-  if (ttlMs !== undefined && !isValidTtl(ttlMs)) return rejectCommand(`txn takes ${TTL_RANGE_TEXT}`);
+  const ttlProblem = findTtlProblem('txn', fields);
+  if (ttlProblem !== undefined) return rejectCommand(ttlProblem);
   if (lease !== undefined && (!isIntegerInRange(lease) || ttlMs !== undefined))
     return rejectCommand('txn takes either the id of a "lease" or "ttlMs"');
-  const command = { op: 'txn', conditions, changes, ttlMs, lease, startMs } as const;
+  const command = { op: 'txn', conditions, changes, ttlMs: ttlMs as number | undefined, lease, startMs } as const;
   return rejectInvalidChanges(changes) ?? rejectOverlaps(changes) ?? { ok: true, command };
-}
-
-/** Whether a transaction uses anything that `DEADLINE_LEVEL` adds. */
-export function needsDeadlineLevel({ changes, startMs }: TxnCommand): boolean {
-  return startMs !== undefined || !changes.every(isPlainWrite);
 }
 
 /** In sorted order, all names under a prefix follow it directly. */

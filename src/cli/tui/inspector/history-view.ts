@@ -8,6 +8,7 @@ import { assertNever } from '../../../lib/assert.ts';
 import { formatDuration } from '../../../lib/text/format.ts';
 import type { DiffLine } from '../../../lib/text/line-diff.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
+import { findOperation } from '../../../machines/kv/operations.ts';
 import { EMPTY_LINE, type Line } from '../screen/line.ts';
 import { computeValueDiff, renderDiffHunks } from '../value-diff.ts';
 import { FIELD_CHARACTERS_MAX, renderField, wrapField } from './describe-entry.ts';
@@ -79,17 +80,10 @@ function describeEffect(change: KeyChange): string {
   return before === null ? `created: ${quoteValue(after)}` : `${quoteValue(before)} -> ${quoteValue(after)}`;
 }
 
-const NO_CHANGE_REASONS = new Map([
-  ['delete', 'the key did not exist'],
-  ['increment', 'it would pass its bound, or the value is not an integer'],
-  ['expireKeys', 'the key was deleted or written again first'],
-  ['txn', 'the transaction failed, or had nothing to delete'],
-]);
-
 /** Describes why an entry did not change its key, as far as that is clear without the state. */
 function describeNoChange({ operation, mayBeRetry }: EntryEffect): string {
   const { op = '' } = operation ?? {};
-  const reason = op.endsWith('cas') ? 'its condition was false' : (NO_CHANGE_REASONS.get(op) ?? '');
+  const reason = op.endsWith('cas') ? 'its condition was false' : (findOperation(op)?.noChangeReason ?? '');
   const reasons = [reason, mayBeRetry ? 'it was a retry' : ''].filter((each) => each !== '');
   return ['not changed', ...(reasons.length === 0 ? [] : [reasons.join(', or ')])].join(': ');
 }

@@ -2,6 +2,7 @@
 
 import { isSparedKey } from '../../../lib/reserved-prefix.ts';
 import { FRAME_HEADER_BYTES } from '../../../logfmt/frame.ts';
+import { getOperation } from '../../../machines/kv/operations.ts';
 import type { KvCommand } from '../../../machines/kv/protocol.ts';
 import { decodeCallerName, decodePayload, type Payload, type PayloadKind } from '../../../raft/model/entry.ts';
 import type { Write } from '../../../raft/model/transaction.ts';
@@ -46,7 +47,7 @@ export function listTransactionChanges(command: KvCommand | null): readonly Requ
 }
 
 function toRequestedChange(change: Write): RequestedChange {
-  if ('key' in change) return { op: change.op, key: change.key, value: change.op === 'put' ? change.value : '' };
+  if ('key' in change) return { op: change.op, key: change.key, value: getOperation(change).getNewValue(change) ?? '' };
   const { op, prefix } = change;
   return { op, key: prefix, value: '', isInDeletedRange: (key) => key.startsWith(prefix) && !isSparedKey(key, prefix) };
 }

@@ -1,0 +1,214 @@
+// The operations that are both commands of their own and changes of a transaction.
+
+import { TRANSACTION_ITEMS_MAX } from '../../../lib/limits.ts';
+import { isSparedKey } from '../../../lib/reserved-prefix.ts';
+import { formatUtcTime } from '../../../lib/sys/format-time.ts';
+import { quoteValue } from '../../../lib/text/quote.ts';
+import { DEADLINE_LEVEL } from '../../../raft/model/level.ts';
+import type { Increment, KeyLifetime, Write } from '../../../raft/model/transaction.ts';
+import { type CommandFields, hasOnlyFields, type ParseResult, rejectCommand, validateKey } from '../command-fields.ts';
+import { findDeadlineProblem, findTtlProblem, hasLifetime, isValidStart, START_TEXT } from '../key-lifetime.ts';
+import type { KvCommand, KvProblem, TtlStart } from '../protocol.ts';
+import { amount, defineRequest, expiresAtMs, flag, key, text, ttlMs } from '../schema-builders.ts';
+import { type ApplyContext, type PlanContext, type Step, transact } from '../transact.ts';
+import { parseKey } from './keys.ts';
+import { type ChangeOperation, listKeyWrite, quote } from './operation.ts';
+
+const put: ChangeOperation<'put'> = {
+  level: 0,
+  kind: 'put',
+  schema: defineRequest('put', { key, value: text }),
+  parse: ({ key, value, ...rest }) =>
+    hasOnlyFields(rest, ['op']) && typeof key === 'string' && typeof value === 'string'
+      ? validateKey({ op: 'put', key, value })
+      : rejectCommand('put takes a text "key" and a text "value", and nothing else'),
+  listAccesses: listKeyWrite,
+  mayGrow: () => true,
+  apply({ key, value }, { table, index }) {
+    table.write(key, value, index);
+    return { ok: true, index };
+  },
+  getNewValue: ({ value }) => value,
+  describe: (put) => `put ${quote(put.key)} = ${quoteValue(put.value)}${formatLifetime(put as KeyLifetime)}`,
+  words: 'put for until keeping its TTL',
+  change: {
+    schema: defineRequest('put', { key, value: text }, { ttlMs, expiresAtMs, keepTtl: flag }),
+    findProblem: (fields) =>
+      findDeadlineProblem(fields) ??
+      (hasOnlyFields(fields, ['op', 'key', 'value', 'ttlMs', 'expiresAtMs', 'keepTtl']) &&
+      typeof fields.key === 'string' &&
+      typeof fields.value === 'string' &&
+      (fields.keepTtl === undefined || typeof fields.keepTtl === 'boolean')
+        ? undefined
+        : 'a put takes a text "key" and "value", and optionally "ttlMs", "expiresAtMs" and "keepTtl"'),
+    plan(put, { table, command: { ttlMs, lease } }) {
+      const { key, value, keepTtl } = put;
+      if (keepTtl && table.items.has(key)) return { type: 'write', key, value, lifetime: 'kept' };
+      // A key that has just expired must not come back for good.
+      if (keepTtl && !hasLifetime(put) && (ttlMs ?? lease) === undefined) return { type: 'failed' };
+      return { type: 'write', key, value, lifetime: put };
+    },
+  },
+};
+
+const DELETE_SCHEMA = defineRequest('delete', { key });
+
+const remove: ChangeOperation<'delete'> = {
+  level: 0,
+  kind: 'delete',
+  schema: DELETE_SCHEMA,
+  parse: (fields) => parseKey('delete', fields),
+  listAccesses: listKeyWrite,
+  mayGrow: () => false,
+  apply: ({ key }, { table, index }) => ({ ok: true, found: table.delete(key, index) }),
+  getNewValue: () => null,
+  describe: ({ key }) => `delete ${quote(key)}`,
+  words: 'delete',
+  noChangeReason: 'the key did not exist',
+  change: {
+    schema: DELETE_SCHEMA,
+    findProblem: (fields) =>
+      hasOnlyFields(fields, ['op', 'key']) && typeof fields.key === 'string'
+        ? undefined
+        : 'delete takes a text "key", and nothing else',
+    plan: ({ key }) => ({ type: 'delete', keys: [key] }),
+  },
+};
+
+const INCREMENT_SCHEMA = defineRequest('increment', { key }, { by: amount, max: amount, ttlMs });
+
+const increment: ChangeOperation<'increment'> = {
+  level: DEADLINE_LEVEL,
+  kind: 'update',
+  schema: INCREMENT_SCHEMA,
+  parse: parseTimedChange,
+  listAccesses: listKeyWrite,
+  mayGrow: () => true,
+  apply(command, context) {
+    const response = transactAlone(command, context);
+    if (!response.ok) return response;
+    const count = Number(context.table.items.get(command.key)?.value ?? 0);
+    return response.applied
+      ? { ok: true, incremented: true, count, index: context.index }
+      : { ok: true, incremented: false, count };
+  },
+  getNewValue: () => null,
+  describe({ key, by = 1, max, ttlMs }) {
+    const ttl = ttlMs === undefined ? '' : ` (TTL ${ttlMs / 1_000} s if new)`;
+    return `incr ${quote(key)} by ${by}${max === undefined ? '' : ` up to ${max}`}${ttl}`;
+  },
+  words: 'incr by up to TTL if new',
+  label: 'incr',
+  noChangeReason: 'it would pass its bound, or the value is not an integer',
+  change: {
+    schema: INCREMENT_SCHEMA,
+    findProblem: (fields) =>
+      hasOnlyFields(fields, ['op', 'key', 'by', 'max', 'ttlMs']) &&
+      typeof fields.key === 'string' &&
+      [fields.by, fields.max].every((each) => each === undefined || Number.isSafeInteger(each))
+        ? undefined
+        : 'increment takes a text "key", and optionally the integers "by", "max" and "ttlMs"',
+    plan: planIncrement,
+  },
+};
+
+function planIncrement(increment: Increment, { table }: PlanContext): Step {
+  const { key, by = 1, max = Number.POSITIVE_INFINITY } = increment;
+  const text = table.items.get(key)?.value;
+  const current = Number(text ?? 0);
+  const refuse = (code: KvProblem['code'], problem: string): Step => ({
+    type: 'refused',
+    problem: { code, message: `the value of ${quote(key)} ${problem}` },
+  });
+  if (text !== undefined && (!Number.isSafeInteger(current) || String(current) !== text))
+    return refuse('not-integer', 'is not a safe integer in canonical decimal');
+  const result = current + by;
+  if (result > max) return { type: 'failed' };
+  if (!Number.isSafeInteger(result)) return refuse('overflow', 'would leave the range of safe integers');
+  return { type: 'write', key, value: String(result), lifetime: text === undefined ? increment : 'kept', result };
+}
+
+const DELETE_PREFIX_SCHEMA = defineRequest('deletePrefix', { prefix: key });
+
+const deletePrefix: ChangeOperation<'deletePrefix'> = {
+  level: DEADLINE_LEVEL,
+  kind: 'delete',
+  schema: DELETE_PREFIX_SCHEMA,
+  parse: parseChange,
+  listAccesses: ({ prefix }) => [{ mode: 'write', type: 'prefix', name: prefix }],
+  mayGrow: () => false,
+  apply(command, context) {
+    const response = transactAlone(command, context);
+    if (!response.ok) return response;
+    return { ok: true, deleted: response.applied ? Number(response.results?.[0]) : 0, index: context.index };
+  },
+  getNewValue: () => null,
+  describe: ({ prefix }) => `delete prefix ${quote(prefix)}`,
+  words: 'delete prefix',
+  label: 'delete',
+  change: {
+    schema: DELETE_PREFIX_SCHEMA,
+    findProblem: (fields) =>
+      hasOnlyFields(fields, ['op', 'prefix']) && typeof fields.prefix === 'string' && fields.prefix !== ''
+        ? undefined
+        : 'deletePrefix takes a text "prefix" that is not empty, and nothing else',
+    plan({ prefix }, context) {
+      const unspared = context.table.listKeys(prefix).filter((key) => !isSparedKey(key, prefix));
+      const keys = [...unspared.take(Math.max(0, context.deletionsLeft + 1))];
+      context.deletionsLeft -= keys.length;
+      if (context.deletionsLeft >= 0) return { type: 'delete', keys, result: keys.length };
+      const message = `one command deletes at most ${TRANSACTION_ITEMS_MAX} keys`;
+      return { type: 'refused', problem: { code: 'too-many-keys', message } };
+    },
+  },
+};
+
+/** A replicated error message lists these in this order, so add new ones at the end. */
+export const CHANGES: { readonly [Op in Write['op']]: ChangeOperation<Op> } = {
+  put,
+  delete: remove,
+  increment,
+  deletePrefix,
+};
+
+export function getChangeOperation({ op }: Write): ChangeOperation<Write['op'], Write> {
+  return CHANGES[op] as ChangeOperation<Write['op'], Write>;
+}
+
+export function planChange(change: Write, context: PlanContext): Step {
+  return getChangeOperation(change).change.plan(change, context);
+}
+
+/** Parses a change by the rules from `DEADLINE_LEVEL` on. */
+export function parseChange(fields: CommandFields, level: number): ParseResult<Write> {
+  const change = fields as unknown as Write;
+  const isEnabled = (op: unknown) =>
+    typeof op === 'string' && Object.hasOwn(CHANGES, op) && CHANGES[op as Write['op']].level <= level;
+  const describeOps = () =>
+    Object.keys(CHANGES)
+      .filter(isEnabled)
+      .join(', ')
+      .replace(/, (\w+)$/, ' or $1');
+  const problem =
+    findTtlProblem('a change', fields) ??
+    (isEnabled(fields.op)
+      ? getChangeOperation(change).change.findProblem(fields, level)
+      : `the "op" of a change is ${describeOps()}`);
+  return problem === undefined ? { ok: true, command: change } : rejectCommand(problem);
+}
+
+/** Parses a change of one key that is a command of its own, and so can have a `startMs`. */
+function parseTimedChange({ startMs, ...fields }: CommandFields, level: number): ParseResult<KvCommand> {
+  const parsed = parseChange(fields, level);
+  if (!parsed.ok) return parsed;
+  return isValidStart(startMs) ? validateKey({ ...(parsed.command as Increment), startMs }) : rejectCommand(START_TEXT);
+}
+
+function transactAlone(change: Write & TtlStart, context: ApplyContext): ReturnType<typeof transact> {
+  return transact({ op: 'txn', conditions: [], changes: [change], startMs: change.startMs }, context, planChange);
+}
+
+function formatLifetime({ ttlMs, expiresAtMs, keepTtl }: KeyLifetime): string {
+  const ttl = ttlMs === undefined ? '' : ` for ${ttlMs / 1_000} s`;
+  return `${expiresAtMs === undefined ? ttl : ` until ${formatUtcTime(expiresAtMs)}`}${keepTtl ? ' keeping its TTL' : ''}`;
+}
