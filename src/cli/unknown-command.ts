@@ -28,6 +28,7 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   'kv delete': ['del', 'rm', 'remove', 'unset'],
   'kv list': ['ls', 'keys', 'scan', 'range'],
   'kv import': ['load'],
+  'kv touch': ['expire', 'extend'],
   'cluster up': ['create', 'new', 'init', 'run', 'launch'],
   'cluster down': ['destroy', 'shutdown'],
 

@@ -1,9 +1,10 @@
 import { createUsageError } from '../lib/errors.ts';
-import { readInteger } from '../lib/number-option.ts';
+import { readInteger, readKeyTtlMs } from '../lib/number-option.ts';
 import { CALL_OPTIONS, checkCall, READ_OPTIONS } from '../lib/sys/known-options.ts';
 import { applyTransaction } from './apply-transaction.ts';
 import type {
   CallOptions,
+  Counter,
   IncrementOptions,
   Item,
   KeyValueCalls,
@@ -11,6 +12,7 @@ import type {
   PutOptions,
   QueryOptions,
   ReadOptions,
+  TouchOptions,
 } from './client-types.ts';
 import { Coordinator } from './coordination/coordinator.ts';
 import type { KvCallOptions } from './coordination/kv-connection.ts';
@@ -47,7 +49,7 @@ export abstract class KvClient extends Coordinator implements KeyValueCalls {
     const item = requireStrings({ key, value });
     if (options == null) return { index: (await this.track(this.send('put', item))).index };
     const { ttlMs, expiresAtMs, keepTtl, lease, conditions, ...call } = options;
-    if ([ttlMs, expiresAtMs, keepTtl, lease, conditions].every((each) => each === undefined))
+    if ([ttlMs ?? undefined, expiresAtMs, keepTtl, lease, conditions].every((each) => each === undefined))
       return { index: (await this.track(this.send('put', item, call))).index };
     if (expiresAtMs !== undefined && (ttlMs ?? lease) !== undefined)
       throw createUsageError('Give only one of expiresAtMs, ttlMs and lease.');
@@ -55,16 +57,44 @@ export abstract class KvClient extends Coordinator implements KeyValueCalls {
     return await applyTransaction(this, { changes, conditions: conditions ?? [], ttlMs, lease }, call);
   }
 
-  increment(key: string, by?: number, options?: IncrementOptions & { readonly max?: undefined }): Promise<number>;
+  async touch(key: string, options: TouchOptions): Promise<boolean> {
+    checkCall('touch', arguments, 1, OPTION_NAMES.touch, ADVICE.touch);
+    const { ttlMs, expiresAtMs, ...call } = options ?? {};
+    const fields = { ...requireStrings({ key }), ttlMs: readKeyTtlMs(ttlMs), expiresAtMs };
+    if ((fields.ttlMs ?? expiresAtMs) === undefined)
+      throw createUsageError(`touch needs a new deadline. ${ADVICE.touch}`);
+    return (await this.track(this.send('touch', fields, call))).found;
+  }
+
+  increment(
+    key: string,
+    by?: number,
+    options?: IncrementOptions & { readonly max?: undefined; readonly min?: undefined },
+  ): Promise<number>;
   increment(key: string, by: number, options: IncrementOptions): Promise<number | undefined>;
   async increment(key: string, by: number = 1, options?: IncrementOptions): Promise<number | undefined> {
     checkCall('increment', arguments, 2, OPTION_NAMES.increment, ADVICE.increment);
-    const { max, ttlMs, ...call } = options ?? {};
-    if (!Number.isSafeInteger(by) || (max !== undefined && !Number.isSafeInteger(max)))
-      throw createUsageError(`The amount and max must be safe integers. ${ADVICE.increment}`);
-    const fields = { ...requireStrings({ key }), by, max, ttlMs: readInteger('ttlMs', ttlMs) };
-    const { incremented, count } = await this.track(this.send('increment', fields, call));
+    const { incremented, count } = await this.#sendIncrement(key, by, options);
     return incremented ? count : undefined;
+  }
+
+  async incrementItem(key: string, by: number = 1, options?: IncrementOptions): Promise<Counter> {
+    checkCall('incrementItem', arguments, 2, OPTION_NAMES.increment, ADVICE.increment);
+    const { incremented, count, expiresAtMs } = await this.#sendIncrement(key, by, options, /* withDeadline */ true);
+    return { incremented, count, ...(expiresAtMs && { expiresAtMs }) };
+  }
+
+  #sendIncrement(
+    key: string,
+    by: number,
+    options: IncrementOptions | undefined,
+    withDeadline?: true,
+  ): Promise<Counter> {
+    const { max, min, ttlMs, ...call } = options ?? {};
+    if (![by, max, min].every((each) => each === undefined || Number.isSafeInteger(each)))
+      throw createUsageError(`The amount, min and max must be safe integers. ${ADVICE.increment}`);
+    const fields = { ...requireStrings({ key }), by, max, min, ttlMs: readKeyTtlMs(ttlMs), withDeadline };
+    return this.track(this.send('increment', fields, call));
   }
 
   async delete(key: string, options?: CallOptions): Promise<boolean> {

@@ -1,6 +1,9 @@
 import { RaftError } from '../lib/errors.ts';
 import { suggest } from '../lib/text/suggestion.ts';
+import { suggestFinishUpgrade } from '../lib/text/upgrade-advice.ts';
+import { getRequiredLevel } from '../machines/kv/kv-command.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
+import { LEVEL_MAX } from '../raft/model/level.ts';
 
 /** Parses a key-value response. Throws `machine-error` if it is an error or from another state machine. */
 export function parseKvResponse(response: Uint8Array): unknown {
@@ -16,6 +19,14 @@ export function findKvErrorMessage(response: Uint8Array): string | undefined {
   const json = tryParseJsonBytes(response);
   const message = getField(getField(json, 'error'), 'message');
   return getField(json, 'ok') === false && typeof message === 'string' ? message : undefined;
+}
+
+/** A node of the last release does not know the newest feature level, and takes its commands for invalid ones. */
+export function throwIfNodesLackLevel(command: Uint8Array, response: unknown): void {
+  if (getField(getField(response, 'error'), 'code') !== 'bad-command' || getRequiredLevel(command) < LEVEL_MAX) return;
+  throw new RaftError('unsupported', 'The nodes run a release that lacks this feature. Nothing was done.', {
+    suggestions: [suggestFinishUpgrade('turns it on, once all nodes are upgraded')],
+  });
 }
 
 export function createKvRefusalError(message: string, explanation = ''): RaftError {

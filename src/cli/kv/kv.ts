@@ -1,6 +1,6 @@
 import type { RaftClient } from '../../client/client-types.ts';
 import { listKvItems } from '../../client/kv-list.ts';
-import { createNotKvStoreError, parseKvResponse } from '../../client/kv-response.ts';
+import { createNotKvStoreError, parseKvResponse, throwIfNodesLackLevel } from '../../client/kv-response.ts';
 import { tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { findNonUtf8Line } from '../../lib/text/error-place.ts';
@@ -8,7 +8,7 @@ import { joinWithAnd, pluralize } from '../../lib/text/pluralize.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { getEncoding, SAVE_AS_UTF8_SUGGESTION } from '../../lib/text/text-encoding.ts';
 import { encodeKvRequest, type KvRequest, type KvResponse } from '../../machines/kv/protocol.ts';
-import { getField } from '../../net/http/json.ts';
+import { getField, tryParseJsonBytes } from '../../net/http/json.ts';
 import type { Consistency } from '../../raft/service.ts';
 import { requiredArgument } from '../flags/arguments.ts';
 import { parseWholeNumber, STDIO_PATH } from '../flags/parse-values.ts';
@@ -24,7 +24,9 @@ export async function sendKvCommand<Command extends KvRequest>(
   client: RaftClient,
   command: Command,
 ): Promise<{ readonly response: KvResponse<Command['op']>; readonly index: number }> {
-  const { index, response: responseBytes } = await client.command(encodeKvRequest(command), { machine: 'kv' });
+  const request = encodeKvRequest(command);
+  const { index, response: responseBytes } = await client.command(request, { machine: 'kv' });
+  throwIfNodesLackLevel(request, tryParseJsonBytes(responseBytes));
   return { response: parseKvResponse(responseBytes) as KvResponse<Command['op']>, index };
 }
 

@@ -2,20 +2,22 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
-import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
-import { keyArgument, parseAmount } from '../../cli/kv/kv.ts';
+import { keyTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
+import { keyArgument, parseAmount, sendKvCommand } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
+
+const boundFlag = Flags.custom<number>({ helpValue: 'N', parse: async (text) => parseAmount(text) });
 
 export class KvIncrement extends BaseCommand {
   static override summary = 'Add to the integer in a key, and print the result.';
 
   static override description =
-    prose`A missing key counts as 0. An existing key keeps its deadline or lease. If the result would be above --max,
-nothing changes and the exit code is 3.`;
+    prose`A missing key counts as 0. An existing key keeps its deadline or lease. If the amount would raise it to above
+--max, or lower it to below --min, its value stays and the exit code is 3.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %> visits',
-    '<%= config.bin %> <%= command.id %> stock -2',
+    '<%= config.bin %> <%= command.id %> stock -2 --min 0',
     '<%= config.bin %> <%= command.id %> requests/ann --max 100 --ttl 1m',
   ];
 
@@ -25,23 +27,22 @@ nothing changes and the exit code is 3.`;
   };
 
   static override flags = {
-    max: Flags.custom<number>({ parse: async (text) => parseAmount(text) })({
-      description: 'The highest allowed result.',
-      helpValue: 'N',
-    }),
-    ttl: leaseTtlFlag({ description: 'The TTL of the key, if this command creates it.' }),
+    max: boundFlag({ description: 'The highest result of a positive amount.' }),
+    min: boundFlag({ description: 'The lowest result of a negative amount.' }),
+    ttl: keyTtlFlag({ description: 'The TTL of the key, if it has neither a deadline nor a lease.' }),
     ...requestFlags,
   };
 
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvIncrement);
-    const [{ key }, { max, ttl: ttlMs }] = [args, flags];
-    const amount = parseAmount(args.amount ?? '1');
-    const count = await this.sendWithInterruptNotice(() =>
-      withClient(flags, (client) => client.increment(key, amount, { max, ttlMs })),
+    const [{ key }, { max, min, ttl: ttlMs }] = [args, flags];
+    const by = parseAmount(args.amount ?? '1');
+    const { response } = await this.sendWithInterruptNotice(() =>
+      withClient(flags, (client) => sendKvCommand(client, { op: 'increment', key, by, max, min, ttlMs })),
     );
-    if (count === undefined)
-      throw new RaftError('answered-no', `Nothing was changed: the key "${key}" would be above ${max}.`);
-    this.printResult({ key, count }, () => String(count));
+    const { incremented, count, expiresAtMs } = response;
+    const bound = by < 0 && min !== undefined ? `below ${min}` : `above ${max}`;
+    if (!incremented) throw new RaftError('answered-no', `The key "${key}" was not incremented: it would be ${bound}.`);
+    this.printResult({ key, count, expiresAtMs }, () => String(count));
   }
 }

@@ -2,12 +2,13 @@ import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
-import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
+import { keyTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { printWarning } from '../../cli/io/paragraph.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { keyArgument, queryKv, readValueArgument } from '../../cli/kv/kv.ts';
 import type { RaftClient } from '../../client/client-types.ts';
-import { LEASE_TTL_MS } from '../../lib/limits.ts';
+import { createUsageError } from '../../lib/errors.ts';
+import { LEASE_TTL_MS, LEASE_TTL_MS_MIN } from '../../lib/limits.ts';
 
 export class KvPut extends BaseCommand {
   static override summary = 'Set the value of a key.';
@@ -29,7 +30,7 @@ never expires, even if it had a TTL before.`;
   };
 
   static override flags = {
-    ttl: leaseTtlFlag({ description: 'Expire the key after this time.' }),
+    ttl: keyTtlFlag({ description: 'Expire the key after this time.' }),
     'keep-ttl': Flags.boolean({
       description: "Keep the key's deadline or lease. A missing key gets --ttl, and without that the exit code is 3.",
       exclusive: ['keep-alive'],
@@ -45,6 +46,8 @@ never expires, even if it had a TTL before.`;
     const { key } = args;
     const value = await readValueArgument(args.value);
     const { ttl: ttlMs } = flags;
+    if (flags['keep-alive'] && (ttlMs ?? LEASE_TTL_MS) < LEASE_TTL_MS_MIN)
+      throw createUsageError(`With --keep-alive, --ttl must be at least ${LEASE_TTL_MS_MIN / 1_000}s.`);
     if (flags['keep-alive'])
       return await withClient(flags, (client) => this.#keepKeyUntilSignal(client, key, value, ttlMs));
     const { index } = await this.sendWithInterruptNotice(() =>

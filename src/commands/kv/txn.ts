@@ -1,9 +1,10 @@
 import { existsSync } from 'node:fs';
+import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
 import { HELP_SUGGESTION } from '../../cli/failure.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
-import { leaseTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
+import { keyTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { paragraph, printWarning } from '../../cli/io/paragraph.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
@@ -16,6 +17,7 @@ import {
 import { applyTransaction } from '../../client/apply-transaction.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
+import { hasLifetime } from '../../machines/kv/key-lifetime.ts';
 
 export class KvTxn extends BaseCommand {
   static override summary = 'Change several keys atomically, if all conditions hold.';
@@ -37,7 +39,11 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
 
   static override flags = {
     ...transactionFlags,
-    ttl: leaseTtlFlag({ description: 'The TTL for every key that the transaction sets.' }),
+    ttl: keyTtlFlag({ description: 'The TTL for every key that the transaction sets or touches.' }),
+    'keep-ttl': Flags.boolean({
+      description:
+        'Keep the deadline or lease of each key that is put. A missing key gets --ttl, and without that the exit code is 3.',
+    }),
     ...requestFlags,
   };
 
@@ -63,6 +69,7 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
       flags.put,
       flags.delete,
       flags.increment,
+      flags.touch,
       flags['delete-prefix'],
     ].flatMap((each) => each ?? []);
     if (conditions.length + changes.length === 0)
@@ -71,15 +78,20 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
       this.note('Standard input was ignored. To read a transaction from it, add "-".');
     const transaction = {
       conditions,
-      changes,
+      changes: changes.map((change) =>
+        flags['keep-ttl'] && change.op === 'put' && !hasLifetime(change) ? { keepTtl: true, ...change } : change,
+      ),
       ttlMs: flags.ttl ?? fileTransaction?.ttlMs,
       lease: fileTransaction?.lease,
     };
+    if (flags.touch && transaction.ttlMs === undefined) throw createUsageError('--touch needs --ttl.');
     const { index, results } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) => applyTransaction(client, transaction)),
     );
     for (const [position, change] of changes.entries()) {
       if (change.op === 'increment') this.print(`${escapeLineIfTty(change.key)} is ${results?.[position]}`);
+      if (change.op === 'touch' && results?.[position] === 0)
+        this.print(`${escapeLineIfTty(change.key)} does not exist`);
       if (change.op === 'deletePrefix')
         this.print(`Deleted ${pluralize(results?.[position] ?? 0, 'key')} under ${escapeLineIfTty(change.prefix)}`);
     }

@@ -10,7 +10,7 @@ const COMMANDS = {
     ...(['backup', 'bench', 'command', 'lock', 'query', 'status', 'top'] as const),
     ...(['node may-stop', 'snapshot save', 'upgrade finish'] as const),
     ...listTopic('config', ['add', 'get', 'promote', 'remove', 'set']),
-    ...listTopic('kv', ['cas', 'delete', 'get', 'import', 'increment', 'list', 'put', 'txn', 'watch']),
+    ...listTopic('kv', ['cas', 'delete', 'get', 'import', 'increment', 'list', 'put', 'touch', 'txn', 'watch']),
     ...listTopic('leader', ['show', 'transfer']),
   ],
   /** With `--dir`. */

@@ -15,9 +15,9 @@ import {
 } from './command-fields.ts';
 import type { LeaseCommand, LeaseQuery, LockCommand } from './protocol.ts';
 
-export const TTL_RANGE_TEXT = `"ttlMs" from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX}`;
+const TTL_RANGE_TEXT = `"ttlMs" from ${LEASE_TTL_MS_MIN} to ${LEASE_TTL_MS_MAX}`;
 
-export function isValidTtl(value: unknown): value is number {
+function isValidTtl(value: unknown): value is number {
   return isIntegerInRange(value, LEASE_TTL_MS_MIN, LEASE_TTL_MS_MAX);
 }
 

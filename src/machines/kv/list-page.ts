@@ -31,27 +31,35 @@ export function queryPage(
   const { prefix, after, since } = request;
   if (since === undefined) return { ...readPage(table, request, true), index };
   const selector = { type: 'prefix', prefix } as const;
-  let from: LogIndex | undefined = logIndex(Math.min(since, index) + 1);
-  if (since > index || (from < history.oldestIndex && !history.isCompleteFor(from, selector)))
+  const histories = [history, table.touches];
+  const from = logIndex(Math.min(since, index) + 1);
+  if (since > index || histories.some((each) => from < each.oldestIndex && !each.isCompleteFor(from, selector)))
     return { ok: true, items: [], more: true, index, changed: null };
-  const changed = new Map<string, KvListChange>();
-  let totalBytes = 0;
-  while (from !== undefined) {
-    // The reader must catch up before it gets more keys.
-    if (totalBytes > LIST_BYTES_MAX)
-      return { ok: true, items: [], more: true, index: from - 1, changed: [...changed.values()] };
-    const page = history.read(from, selector);
-    for (const { key, index: changeIndex } of page.changes) {
-      const item = table.items.get(key);
-      const isSuperseded = item !== undefined && item.index !== changeIndex;
-      if (after === null || key > after || isSuperseded) continue;
-      const change = item ? describeItem(item, table.leases, true) : { key, value: null };
-      changed.set(key, change);
-      totalBytes += countBytes(change);
+  const corrections = new Map<string, KvListChange>();
+
+  /** Returns the first index whose changes did not fit, if there is one. */
+  function collectCorrections(source: KvHistory): number {
+    let next: LogIndex | undefined = from;
+    for (let totalBytes = 0; next !== undefined && totalBytes <= LIST_BYTES_MAX;) {
+      const page = source.read(next, selector);
+      for (const { key, index: changeIndex } of page.changes) {
+        const item = table.items.get(key);
+        const isSuperseded = item !== undefined && Math.max(item.index, item.deadline?.index ?? 0) !== changeIndex;
+        if (after === null || key > after || isSuperseded) continue;
+        const change = item ? describeItem(item, table.leases, true) : { key, value: null };
+        corrections.set(key, change);
+        totalBytes += countBytes(change);
+      }
+      next = page.next;
     }
-    from = page.next;
+    return next ?? Infinity;
   }
-  return { ...readPage(table, request, true), index, changed: [...changed.values()] };
+
+  const next = Math.min(...histories.map(collectCorrections));
+  const changed = [...corrections.values()];
+  // The reader must catch up before it gets more keys.
+  if (Number.isFinite(next)) return { ok: true, items: [], more: true, index: next - 1, changed };
+  return { ...readPage(table, request, true), index, changed };
 }
 
 function countBytes({ key, value }: KvListChange): number {

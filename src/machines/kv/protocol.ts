@@ -5,7 +5,7 @@
 
 import { encodeUtf8 } from '../../lib/bytes.ts';
 import type { LeaseTimes, LockHolder, LockState } from '../../raft/model/lock.ts';
-import type { Condition, Increment, Transaction, Write } from '../../raft/model/transaction.ts';
+import type { Condition, Increment, Touch, Transaction, Write } from '../../raft/model/transaction.ts';
 
 export type KvCommand =
   | { readonly op: 'put'; readonly key: string; readonly value: string }
@@ -19,7 +19,9 @@ export type KvCommand =
    */
   | { readonly op: 'replace'; readonly key: string; readonly index: number | null; readonly value: string | null }
   | ListRequest
-  | (Increment & TtlStart)
+  /** With `withDeadline`, a cluster whose response would lack `expiresAtMs` refuses the command. */
+  | (Increment & TtlStart & { readonly withDeadline?: boolean | undefined })
+  | (Touch & TtlStart)
   | Extract<Write, { op: 'deletePrefix' }>
   /** Deletes those of the keys that have a deadline from the entry `through` or an earlier one. The leader sends it. */
   | { readonly op: 'expireKeys'; readonly keys: readonly string[]; readonly through: number }
@@ -123,15 +125,18 @@ interface ResponseFields {
     readonly index?: number;
     readonly changed?: readonly KvListChange[] | null;
   };
-  /** `count` is the key's value after the command, also if the result would have been above `max`. */
-  readonly increment:
-    | { readonly incremented: true; readonly count: number; readonly index: number }
-    | { readonly incremented: false; readonly count: number };
+  /** `count` and `expiresAtMs` describe the key after the command, also if a bound has refused it. */
+  readonly increment: { readonly count: number; readonly expiresAtMs?: number | undefined } & (
+    | { readonly incremented: true; readonly index: number }
+    | { readonly incremented: false }
+  );
+  /** A key of a lease is found, but has no `expiresAtMs`. */
+  readonly touch: { readonly found: boolean; readonly expiresAtMs?: number | undefined };
   readonly deletePrefix: { readonly deleted: number; readonly index: number };
   readonly expireKeys: { readonly deleted: number };
   /**
    * `failed` contains the positions of the conditions that do not hold, and `failedChanges` those of changes. `results`
-   * is present if a change has one: the value of an increment, or the count of a `deletePrefix`.
+   * is present if a change has one: the value of an increment, or the number of keys that a `deletePrefix` or `touch` found.
    */
   readonly txn:
     | { readonly applied: true; readonly index: number; readonly results?: readonly (number | null)[] }

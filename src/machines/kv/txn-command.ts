@@ -10,19 +10,20 @@ import {
   type ParseResult,
   rejectCommand,
 } from './command-fields.ts';
-import { findTtlProblem, isValidStart, START_TEXT } from './key-lifetime.ts';
-import { parseChange } from './operations/changes.ts';
+import { findTtlProblem, hasLifetime, isValidStart, normalizeTtl, START_TEXT } from './key-lifetime.ts';
+import { parseChange, TOUCH_LIFETIME_TEXT } from './operations/changes.ts';
 import type { TxnCommand } from './protocol.ts';
 
 const FIELDS = ['op', 'conditions', 'changes', 'ttlMs', 'lease'];
 
 export function parseTxn(fields: CommandFields, level = LEVEL_MAX): ParseResult<TxnCommand> {
-  const { conditions = [], changes, ttlMs, lease, startMs } = fields;
+  const { conditions = [], changes: sentChanges, ttlMs, lease, startMs } = fields;
   const hasOnlyKnownFields = hasOnlyFields(fields, level < DEADLINE_LEVEL ? FIELDS : [...FIELDS, 'startMs']);
-  if (!hasOnlyKnownFields || !Array.isArray(conditions) || !Array.isArray(changes))
+  if (!hasOnlyKnownFields || !Array.isArray(conditions) || !Array.isArray(sentChanges))
     return rejectCommand(
       'txn takes a list of "changes", and optionally a list of "conditions", and "ttlMs" or "lease"',
     );
+  const changes = sentChanges.map((change) => normalizeTtl(Object(change), level) as unknown as Write);
   if (Math.max(conditions.length, changes.length) > TRANSACTION_ITEMS_MAX)
     return rejectCommand(`txn takes at most ${TRANSACTION_ITEMS_MAX} conditions, and as many changes`);
   if (!conditions.every(isCondition))
@@ -35,9 +36,10 @@ export function parseTxn(fields: CommandFields, level = LEVEL_MAX): ParseResult<
       return rejectCommand('a change is {"op":"put","key","value"} or {"op":"delete","key"}, with texts');
     const parsed = parseChange(Object(change), level);
     if (!parsed.ok) return parsed;
+    if (change.op === 'touch' && !hasLifetime(change) && ttlMs === undefined) return rejectCommand(TOUCH_LIFETIME_TEXT);
   }
   if (!isValidStart(startMs)) return rejectCommand(START_TEXT);
-  const ttlProblem = findTtlProblem('txn', fields);
+  const ttlProblem = findTtlProblem('txn', fields, level);
   if (ttlProblem !== undefined) return rejectCommand(ttlProblem);
   if (lease !== undefined && (!isIntegerInRange(lease) || ttlMs !== undefined))
     return rejectCommand('txn takes either the id of a "lease" or "ttlMs"');

@@ -1,8 +1,9 @@
 import { DueQueue } from '../../lib/due-queue.ts';
-import type { KeyLifetime } from '../../raft/model/transaction.ts';
+import type { Increment, KeyLifetime, Touch } from '../../raft/model/transaction.ts';
 import type { Moment } from './key-timers.ts';
 import { parseKvCommand } from './kv-command.ts';
-import { listAccesses, type ParsedRequest } from './operations.ts';
+import { getOperation, listAccesses, type ParsedRequest } from './operations.ts';
+import type { TtlStart, TxnCommand } from './protocol.ts';
 
 interface UnappliedWrite {
   /** The earliest of its deadlines. */
@@ -35,10 +36,11 @@ export class UnappliedDeadlines {
   track(bytes: Uint8Array, waitUntilApplied: () => Promise<unknown>): void {
     const text = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
     const parsed = text.includes('"startMs"') || text.includes('"expiresAtMs"') ? parseKvCommand(bytes) : undefined;
-    if (!parsed?.ok || (parsed.command.op !== 'txn' && parsed.command.op !== 'increment')) return;
-    const { command } = parsed;
-    const changes =
-      command.op === 'txn' ? command.changes.filter((each) => each.op === 'put' || each.op === 'increment') : [command];
+    if (!parsed?.ok || !getOperation(parsed.command).setsDeadlines) return;
+    const command = parsed.command as TxnCommand | ((Increment | Touch) & TtlStart);
+    const changes = (command.op === 'txn' ? command.changes : [command]).filter(
+      (each) => each.op !== 'delete' && each.op !== 'deletePrefix',
+    );
     const getAtMs = ({ expiresAtMs = Infinity, ttlMs = Infinity }: KeyLifetime) =>
       Math.min(expiresAtMs, (command.startMs ?? Infinity) + ttlMs);
     const forget = () => this.#writes.remove(write);

@@ -3,7 +3,7 @@
 // raises the level of a cluster for all later entries.
 
 /** The highest feature level that this version supports. CHANGELOG.md lists the level of each release. */
-export const LEVEL_MAX = 5;
+export const LEVEL_MAX = 6;
 
 /** The lowest feature level at which the key-value store supports `replace`. */
 export const REPLACE_LEVEL = 1;
@@ -22,3 +22,9 @@ export const SCOPE_LEVEL = 4;
  * `deletePrefix`, and a change of members records its time and caller.
  */
 export const DEADLINE_LEVEL = 5;
+
+/**
+ * The lowest feature level at which the key-value store supports `touch`, `min` and a TTL under a second, and at which
+ * an increment gives its TTL to a permanent counter.
+ */
+export const TOUCH_LEVEL = 6;

@@ -22,6 +22,7 @@ export type Write =
   | Put
   | { readonly op: 'delete'; readonly key: string }
   | Increment
+  | Touch
   /** Deletes the keys with this prefix, except those under `raft/` unless the prefix is too. At most 10,000. */
   | { readonly op: 'deletePrefix'; readonly prefix: string };
 
@@ -33,7 +34,7 @@ export interface Put extends KeyLifetime {
 
 /** When a written key expires. Without any of these, it is permanent. */
 export interface KeyLifetime {
-  /** The key expires this many milliseconds after the write. */
+  /** The key expires this many milliseconds after the write: from 1, rounded up, to 365 days. */
   readonly ttlMs?: number | undefined;
   /** The key expires at this Unix time in milliseconds, or after `ttlMs` if that is earlier. */
   readonly expiresAtMs?: number | undefined;
@@ -47,16 +48,29 @@ export interface Increment {
   readonly key: string;
   /** The amount, which may be negative. Default: 1. */
   readonly by?: number | undefined;
-  /** The write fails if the result would be above this. */
+  /** The write fails if it would raise the key to above this. */
   readonly max?: number | undefined;
-  /** The TTL of the key, if this write creates it. */
+  /** The write fails if it would lower the key to below this. */
+  readonly min?: number | undefined;
+  /** The TTL of the key, if it has neither a deadline nor a lease. */
   readonly ttlMs?: number | undefined;
 }
 
-/** Describes what a failed change requires, as a clause: an increment that passes its `max`, or a put with `keepTtl`. */
+/**
+ * Gives a key a new deadline. Its value and index stay, and no watch reports it. A missing key and a key of a lease are
+ * left alone.
+ */
+export interface Touch extends Pick<KeyLifetime, 'ttlMs' | 'expiresAtMs'> {
+  readonly op: 'touch';
+  readonly key: string;
+}
+
+/** Describes what a failed change requires, as a clause: an increment that passes a bound, or a put with `keepTtl`. */
 export function describeRequirement(change: Write): string {
-  if (change.op === 'increment') return `${JSON.stringify(change.key)} stays at or below ${change.max}`;
-  return `${JSON.stringify('key' in change ? change.key : change.prefix)} exists, to keep its TTL`;
+  const name = JSON.stringify('key' in change ? change.key : change.prefix);
+  if (change.op !== 'increment') return `${name} exists, to keep its TTL`;
+  const { by = 1, min, max } = change;
+  return `${name} stays at or ${by < 0 && min !== undefined ? `above ${min}` : `below ${max}`}`;
 }
 
 /** Describes a condition as a clause, such as `"a" does not exist`. */

@@ -35,6 +35,7 @@ const USES: Record<Op, (name: string, lease: number) => { writes?: object[]; rea
     writes: [
       { changes: [putOwn, { op: 'delete', key }] },
       { changes: [{ op: 'deletePrefix', prefix: key }] },
+      { changes: [{ op: 'touch', key, ttlMs }] },
       { changes: [{ op: 'put', key, value: '1' }], ttlMs },
     ],
     reads: [
@@ -46,6 +47,7 @@ const USES: Record<Op, (name: string, lease: number) => { writes?: object[]; rea
     leases: [{ changes: [putOwn], lease }],
   }),
   increment: (key) => ({ writes: [{ key: `${key}-count` }] }),
+  touch: (key) => ({ writes: [{ key, ttlMs }] }),
   deletePrefix: (prefix) => ({ writes: [{ prefix }] }),
   expireKeys: (key) => ({ writes: [{ keys: [key], through: 1 }] }),
   grant: () => ({}),

@@ -4,8 +4,8 @@ import { TRANSACTION_ITEMS_MAX } from '../../../lib/limits.ts';
 import { isSparedKey } from '../../../lib/reserved-prefix.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
-import { DEADLINE_LEVEL } from '../../../raft/model/level.ts';
-import type { Increment, KeyLifetime, Write } from '../../../raft/model/transaction.ts';
+import { DEADLINE_LEVEL, TOUCH_LEVEL } from '../../../raft/model/level.ts';
+import type { Increment, KeyLifetime, Touch, Write } from '../../../raft/model/transaction.ts';
 import { type CommandFields, hasOnlyFields, type ParseResult, rejectCommand, validateKey } from '../command-fields.ts';
 import { findDeadlineProblem, findTtlProblem, hasLifetime, isValidStart, START_TEXT } from '../key-lifetime.ts';
 import type { KvCommand, KvProblem, TtlStart } from '../protocol.ts';
@@ -75,45 +75,66 @@ const remove: ChangeOperation<'delete'> = {
   },
 };
 
-const INCREMENT_SCHEMA = defineRequest('increment', { key }, { by: amount, max: amount, ttlMs });
+const INCREMENT_FIELDS = { by: amount, max: amount, min: amount, ttlMs };
 
 const increment: ChangeOperation<'increment'> = {
   level: DEADLINE_LEVEL,
   kind: 'update',
-  schema: INCREMENT_SCHEMA,
-  parse: parseTimedChange,
+  schema: defineRequest('increment', { key }, { ...INCREMENT_FIELDS, withDeadline: flag }),
+  parse(fields, level) {
+    const { withDeadline, ...change } = fields;
+    const isKnown = level >= TOUCH_LEVEL && typeof withDeadline === 'boolean';
+    return parseTimedChange(isKnown ? change : fields, level);
+  },
   listAccesses: listKeyWrite,
+  setsDeadlines: true,
   mayGrow: () => true,
   apply(command, context) {
+    const { key, ttlMs, startMs } = command;
+    const { table, index, level } = context;
     const response = transactAlone(command, context);
     if (!response.ok) return response;
-    const count = Number(context.table.items.get(command.key)?.value ?? 0);
+    // A permanent counter at its bound would otherwise refuse for good.
+    if (!response.applied && ttlMs !== undefined && needsDeadline(key, context))
+      transactAlone({ op: 'touch', key, ttlMs, startMs }, context);
+    const item = table.items.get(key);
+    const count = Number(item?.value ?? 0);
+    const expiresAtMs = level < TOUCH_LEVEL ? undefined : item?.deadline?.atMs;
     return response.applied
-      ? { ok: true, incremented: true, count, index: context.index }
-      : { ok: true, incremented: false, count };
+      ? { ok: true, incremented: true, count, index, expiresAtMs }
+      : { ok: true, incremented: false, count, expiresAtMs };
   },
   getNewValue: () => null,
-  describe({ key, by = 1, max, ttlMs }) {
-    const ttl = ttlMs === undefined ? '' : ` (TTL ${ttlMs / 1_000} s if new)`;
-    return `incr ${quote(key)} by ${by}${max === undefined ? '' : ` up to ${max}`}${ttl}`;
+  describe({ key, by = 1, max, min, ttlMs }) {
+    const bounds = `${max === undefined ? '' : ` up to ${max}`}${min === undefined ? '' : ` down to ${min}`}`;
+    return `incr ${quote(key)} by ${by}${bounds}${ttlMs === undefined ? '' : ` (TTL ${ttlMs / 1_000} s)`}`;
   },
-  words: 'incr by up to TTL if new',
+  words: 'incr by up down to TTL',
   label: 'incr',
   noChangeReason: 'it would pass its bound, or the value is not an integer',
   change: {
-    schema: INCREMENT_SCHEMA,
-    findProblem: (fields) =>
-      hasOnlyFields(fields, ['op', 'key', 'by', 'max', 'ttlMs']) &&
-      typeof fields.key === 'string' &&
-      [fields.by, fields.max].every((each) => each === undefined || Number.isSafeInteger(each))
-        ? undefined
-        : 'increment takes a text "key", and optionally the integers "by", "max" and "ttlMs"',
+    schema: defineRequest('increment', { key }, INCREMENT_FIELDS),
+    findProblem(fields, level) {
+      const integers = level < TOUCH_LEVEL ? ['by', 'max'] : ['by', 'max', 'min'];
+      const isValid =
+        hasOnlyFields(fields, ['op', 'key', ...integers, 'ttlMs']) &&
+        typeof fields.key === 'string' &&
+        integers.every((name) => fields[name] === undefined || Number.isSafeInteger(fields[name]));
+      if (isValid) return Number(fields.min) > Number(fields.max) ? '"min" is above "max"' : undefined;
+      return `increment takes a text "key", and optionally the integers ${integers.map(quote).join(', ')} and "ttlMs"`;
+    },
     plan: planIncrement,
   },
 };
 
-function planIncrement(increment: Increment, { table }: PlanContext): Step {
-  const { key, by = 1, max = Number.POSITIVE_INFINITY } = increment;
+/** Whether an increment with a TTL gives it to this existing counter. */
+function needsDeadline(key: string, { table, level }: Pick<ApplyContext, 'table' | 'level'>): boolean {
+  return level >= TOUCH_LEVEL && !table.items.get(key)?.deadline && table.leases.leaseOf(key) === undefined;
+}
+
+function planIncrement(increment: Increment, context: PlanContext): Step {
+  const { key, by = 1, max = Infinity, min = -Infinity, ttlMs = context.command.ttlMs } = increment;
+  const { table, level } = context;
   const text = table.items.get(key)?.value;
   const current = Number(text ?? 0);
   const refuse = (code: KvProblem['code'], problem: string): Step => ({
@@ -123,10 +144,49 @@ function planIncrement(increment: Increment, { table }: PlanContext): Step {
   if (text !== undefined && (!Number.isSafeInteger(current) || String(current) !== text))
     return refuse('not-integer', 'is not a safe integer in canonical decimal');
   const result = current + by;
-  if (result > max) return { type: 'failed' };
+  if ((result > max && (by > 0 || level < TOUCH_LEVEL)) || (result < min && by < 0)) return { type: 'failed' };
   if (!Number.isSafeInteger(result)) return refuse('overflow', 'would leave the range of safe integers');
-  return { type: 'write', key, value: String(result), lifetime: text === undefined ? increment : 'kept', result };
+  const isKept = text !== undefined && (ttlMs === undefined || !needsDeadline(key, context));
+  return { type: 'write', key, value: String(result), lifetime: isKept ? 'kept' : increment, result };
 }
+
+const TOUCH_SCHEMA = defineRequest('touch', { key }, { ttlMs, expiresAtMs });
+
+export const TOUCH_LIFETIME_TEXT = 'touch needs "ttlMs" or "expiresAtMs"';
+
+const touch: ChangeOperation<'touch'> = {
+  level: TOUCH_LEVEL,
+  kind: 'update',
+  schema: TOUCH_SCHEMA,
+  parse: (fields, level) =>
+    hasLifetime(fields) ? parseTimedChange(fields, level) : rejectCommand(TOUCH_LIFETIME_TEXT),
+  listAccesses: listKeyWrite,
+  setsDeadlines: true,
+  // The first deadline of a key takes memory.
+  mayGrow: () => true,
+  apply(command, context) {
+    transactAlone(command, context);
+    const item = context.table.items.get(command.key);
+    return { ok: true, found: item !== undefined, expiresAtMs: item?.deadline?.atMs };
+  },
+  getNewValue: () => null,
+  describe: (touch) => `touch ${quote(touch.key)}${formatLifetime(touch)}`,
+  words: 'touch for until',
+  noChangeReason: 'a touch sets only the deadline',
+  change: {
+    schema: TOUCH_SCHEMA,
+    findProblem: (fields) =>
+      hasOnlyFields(fields, ['op', 'key', 'ttlMs', 'expiresAtMs']) && typeof fields.key === 'string'
+        ? findDeadlineProblem(fields)
+        : 'touch takes a text "key", and "ttlMs" or "expiresAtMs"',
+    plan: (touch, { table, command }) => ({
+      type: 'touch',
+      key: touch.key,
+      lifetime: hasLifetime(touch) ? touch : { ttlMs: command.ttlMs },
+      result: Number(table.items.has(touch.key)),
+    }),
+  },
+};
 
 const DELETE_PREFIX_SCHEMA = defineRequest('deletePrefix', { prefix: key });
 
@@ -169,6 +229,7 @@ export const CHANGES: { readonly [Op in Write['op']]: ChangeOperation<Op> } = {
   delete: remove,
   increment,
   deletePrefix,
+  touch,
 };
 
 export function getChangeOperation({ op }: Write): ChangeOperation<Write['op'], Write> {
@@ -190,7 +251,7 @@ export function parseChange(fields: CommandFields, level: number): ParseResult<W
       .join(', ')
       .replace(/, (\w+)$/, ' or $1');
   const problem =
-    findTtlProblem('a change', fields) ??
+    findTtlProblem('a change', fields, level) ??
     (isEnabled(fields.op)
       ? getChangeOperation(change).change.findProblem(fields, level)
       : `the "op" of a change is ${describeOps()}`);
@@ -201,7 +262,9 @@ export function parseChange(fields: CommandFields, level: number): ParseResult<W
 function parseTimedChange({ startMs, ...fields }: CommandFields, level: number): ParseResult<KvCommand> {
   const parsed = parseChange(fields, level);
   if (!parsed.ok) return parsed;
-  return isValidStart(startMs) ? validateKey({ ...(parsed.command as Increment), startMs }) : rejectCommand(START_TEXT);
+  return isValidStart(startMs)
+    ? validateKey({ ...(parsed.command as Increment | Touch), startMs })
+    : rejectCommand(START_TEXT);
 }
 
 function transactAlone(change: Write & TtlStart, context: ApplyContext): ReturnType<typeof transact> {

@@ -9,6 +9,7 @@ import type { ReportViolation } from './term-check.ts';
 
 interface ModelItem {
   readonly value: string;
+  readonly index: number;
   readonly lease?: number | undefined;
   readonly deadline?: ModelDeadline | undefined;
 }
@@ -114,6 +115,7 @@ export class StoreModel {
       case 'txn':
         return this.#applyTransaction(index, command, times);
       case 'increment':
+      case 'touch':
       case 'deletePrefix':
         return this.#applyTransaction(index, { ...command, op: 'txn', conditions: [], changes: [command] }, times);
       case 'expireKeys':
@@ -146,7 +148,9 @@ export class StoreModel {
       Number(this.#items.get(key)?.value ?? 0) + by;
     this.#checkSeenKeys(command, times);
     if (!conditions.every((condition) => this.#isConditionMet(condition))) return false;
-    if (changes.some((change) => change.op === 'increment' && getSum(change) > (change.max ?? Infinity))) return false;
+    const passesBound = (change: Extract<Write, { op: 'increment' }>) =>
+      (change.by ?? 1) > 0 && getSum(change) > (change.max ?? Infinity);
+    if (changes.some((change) => change.op === 'increment' && passesBound(change))) return false;
     // Without `startMs`, the keys of a TTL belong to a new lease whose id is `index`.
     const lifetime =
       startMs === undefined ? { lease: ttlMs && index } : { deadline: toDeadline(index, { ttlMs }, times) };
@@ -159,6 +163,7 @@ export class StoreModel {
       } else if (change.op === 'delete') this.#setOrDelete(index, change.key, null);
       else if (change.op === 'increment')
         this.#setOrDelete(index, change.key, String(getSum(change)), this.#items.get(change.key) ?? lifetime);
+      else if (change.op === 'touch') this.#touch(change.key, toDeadline(index, change, times));
       else
         for (const key of [...this.#items.keys()].sort())
           if (key.startsWith(change.prefix)) this.#setOrDelete(index, key, null);
@@ -166,9 +171,18 @@ export class StoreModel {
     return true;
   }
 
-  /** A condition, a counter and a kept deadline depend on the key that is there. */
+  #touch(key: string, deadline: ModelDeadline): void {
+    const item = this.#items.get(key);
+    if (item === undefined || item.lease !== undefined) return;
+    this.#items.set(key, { ...item, deadline });
+    this.#deadlines.set(`${item.index} ${key}`, deadline);
+  }
+
+  /** A condition, a counter, a touch and a kept deadline depend on the key that is there. */
   #checkSeenKeys({ conditions = [], changes }: TxnCommand, { sentAtMs = 0 }: ModelTimes): void {
-    const readers = changes.filter((change) => change.op === 'increment' || (change.op === 'put' && change.keepTtl));
+    const readers = changes.filter(
+      (change) => change.op === 'increment' || change.op === 'touch' || (change.op === 'put' && change.keepTtl),
+    );
     for (const key of [...conditions, ...readers].flatMap((each) => ('key' in each ? each.key : []))) {
       const deadline = this.#items.get(key)?.deadline;
       if (deadline) this.#deadlineCheck.checkSeen(key, deadline, sentAtMs);
@@ -200,8 +214,8 @@ export class StoreModel {
   }
 
   /** Sets a key, or deletes it if `value` is null. Returns false if there was nothing to delete. */
-  #setOrDelete(index: number, key: string, value: string | null, lifetime?: Omit<ModelItem, 'value'>): boolean {
-    if (value !== null) this.#items.set(key, { ...lifetime, value });
+  #setOrDelete(index: number, key: string, value: string | null, lifetime?: Partial<ModelItem>): boolean {
+    if (value !== null) this.#items.set(key, { ...lifetime, value, index });
     else if (!this.#items.delete(key)) return false;
     if (lifetime?.deadline) this.#deadlines.set(`${index} ${key}`, lifetime.deadline);
     this.changes.push({ index, key, value });

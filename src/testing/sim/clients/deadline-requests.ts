@@ -25,6 +25,12 @@ export function createDeadlineRequests(
         { changes: [put, { ...put, key: `${put.key}/twin` }], ttlMs },
         { changes: [{ ...put, expiresAtMs }] },
         { changes: [{ ...put, keepTtl: true }], ttlMs },
+        {
+          changes: [
+            { op: 'touch', key: put.key, ttlMs: nextInteger(prng, 1, ttlMs) },
+            { ...put, key: 'seen' },
+          ],
+        },
         { conditions: [{ key: put.key, exists: true }], changes: [{ ...put, key: 'seen' }] },
       ]);
       const command = encodeUtf8(JSON.stringify({ op: 'txn', ...transaction }));
