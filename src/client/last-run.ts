@@ -6,7 +6,7 @@
 import { createUsageError, RaftError } from '../lib/errors.ts';
 import { LEASE_TTL_MS_MAX } from '../lib/limits.ts';
 import { formatUtcTime } from '../lib/sys/format-time.ts';
-import { DAY_MS } from '../lib/time.ts';
+import { DAY_MS, MINUTE_MS } from '../lib/time.ts';
 import { LAST_RUN_PREFIX } from '../raft/model/lock.ts';
 import type { RaftClient } from './client-types.ts';
 import type { Lock } from './coordination/types.ts';
@@ -21,8 +21,8 @@ export function formatLastRunKey(lockName: string): string {
 const SLOW_RUN_MS_MAX = 7 * DAY_MS;
 
 /**
- * Records a run that starts now. If the last one was less than `intervalMs` ago when the caller asked for the lock,
- * `waitedMs` earlier, returns its time instead. So a slow run does not make those that waited for it due.
+ * Records a run that starts now. If none was due when the caller asked for the lock, `waitedMs` earlier, returns the
+ * time of the last one instead. So a slow run does not make those that waited for it due.
  */
 export async function claimRun(
   store: LastRunStore,
@@ -35,7 +35,9 @@ export async function claimRun(
   const lastRunMs = record === undefined ? Number.NEGATIVE_INFINITY : Date.parse(record);
   if (Number.isNaN(lastRunMs))
     throw createUsageError(`The value of ${JSON.stringify(key)} is not a time. Delete the key.`);
-  const isDue = lock.sinceMs - waitedMs - lastRunMs >= intervalMs;
+  // Schedulers jitter, and the last run got its lock after its tick. A minute is the accuracy of a systemd timer.
+  const earlyMsMax = Math.min(intervalMs / 10, MINUTE_MS);
+  const isDue = lock.sinceMs - waitedMs - lastRunMs >= intervalMs - earlyMsMax;
   // A time in the future is replaced too, or one wrong clock could postpone the job for years.
   if (isDue || lastRunMs > lock.sinceMs) {
     const changes = [{ op: 'put', key, value: formatUtcTime(lock.sinceMs) }] as const;

@@ -9,7 +9,10 @@ import { claimRun } from './last-run.ts';
 import { ADVICE, OPTION_NAMES } from './option-names.ts';
 
 export interface WithLockOptions extends LockOptions {
-  /** Skips `work`, and resolves with undefined, if it last started less than this long ago on any host. */
+  /**
+   * Skips `work`, and resolves with undefined, if it last started less than this long ago on any host. A call may be
+   * early by a tenth of this time, up to a minute, so a job that is called once in each period runs in each.
+   */
   readonly atMostEveryMs?: number | undefined;
 }
 

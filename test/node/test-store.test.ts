@@ -55,9 +55,9 @@ it('runs locks, elections and a job that is due by its time', async () => {
   const store = openStore();
   const run = () => withLock(store, 'job', () => 'ran', { atMostEveryMs: 3_600_000 });
   expect(await Promise.all([run(), run()])).toEqual(['ran', undefined]);
-  store.advance(3_540_000);
+  store.advance(3_500_000);
   expect(await run()).toBeUndefined();
-  store.advance(120_000);
+  store.advance(100_000);
   expect(await run()).toBe('ran');
 
   const stop = new AbortController();

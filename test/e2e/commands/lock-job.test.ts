@@ -106,4 +106,9 @@ describe('the command of raft lock', () => {
     await cluster.do('kv delete raft/last-run/nightly');
     expect((await run('echo', 'ran \ufffd')).stdout).toBe('ran \ufffd\n');
   });
+
+  it('runs on a tick that is a little early', async () => {
+    await cluster.do(`kv put raft/last-run/hourly ${new Date(Date.now() - 3_545_000).toISOString()}`);
+    expect((await lock('hourly --at-most-every 1h', ['echo', 'ran']).ended).stdout).toBe('ran\n');
+  });
 });
