@@ -2,9 +2,11 @@ import { createUsageError } from '../lib/errors.ts';
 import { readInteger, readKeyTtlMs } from '../lib/number-option.ts';
 import { CALL_OPTIONS, checkCall, READ_OPTIONS } from '../lib/sys/known-options.ts';
 import { applyTransaction } from './apply-transaction.ts';
+import { BatchWriter } from './batch-writer.ts';
 import type {
   CallOptions,
   Counter,
+  DeletePrefixOptions,
   IncrementOptions,
   Item,
   KeyValueCalls,
@@ -28,6 +30,10 @@ export interface IndexedValues {
 
 /** Builds the calls for keys on top of `command` and `query`, for the HTTP client and `testStore`. */
 export abstract class KvClient extends Coordinator implements KeyValueCalls {
+  abstract override command(
+    command: Uint8Array,
+    options?: KvCallOptions,
+  ): Promise<{ index: number; response: Uint8Array }>;
   abstract override query(query: Uint8Array | string, options?: QueryOptions & KvCallOptions): Promise<Uint8Array>;
 
   async get(key: string, options?: ReadOptions): Promise<string | undefined> {
@@ -102,10 +108,14 @@ export abstract class KvClient extends Coordinator implements KeyValueCalls {
     return (await this.track(this.send('delete', requireStrings({ key }), options))).found;
   }
 
-  async deletePrefix(prefix: string, options?: CallOptions): Promise<number> {
-    checkCall('deletePrefix', arguments, 1);
+  async deletePrefix(prefix: string, options?: DeletePrefixOptions): Promise<number> {
+    checkCall('deletePrefix', arguments, 1, [...CALL_OPTIONS, 'atomic']);
     if (prefix === '') throw createUsageError('The empty prefix selects all keys. Nothing was deleted.');
-    return (await this.track(this.send('deletePrefix', requireStrings({ prefix }), options))).deleted;
+    const fields = requireStrings({ prefix });
+    const { atomic, ...call } = options ?? {};
+    if (atomic !== false) return (await this.track(this.send('deletePrefix', fields, call))).deleted;
+    const writer = new BatchWriter({ verb: 'Deleted', suggestion: 'To finish, call deletePrefix again.', call });
+    return await this.track(writer.deletePrefix(this, prefix));
   }
 
   async list(prefix = '', options?: ListOptions): Promise<Map<string, string>> {

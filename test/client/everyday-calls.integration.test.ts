@@ -49,6 +49,19 @@ it('list ends at its limit', async () => {
   await expect(node.client.list('', { limit: -1 })).rejects.toMatchObject({ code: 'usage' });
 });
 
+it('deletePrefix clears more keys than one command can, and obeys its signal', async () => {
+  await using node = await startStore();
+  const { client } = node;
+  const changes = Array.from({ length: 10_000 }, (_, at) => ({ op: 'put', key: `s/${at}`, value: '' }) as const);
+  await client.transaction({ changes });
+  await client.put('s/last', '');
+
+  await expect(client.deletePrefix('s/')).rejects.toThrow('{ atomic: false }');
+  await expect(client.deletePrefix('s/', { atomic: false, signal: AbortSignal.abort() })).rejects.toThrow();
+  expect(await client.deletePrefix('s/', { atomic: false, timeoutMs: 60_000 })).toBe(10_001);
+  expect((await client.list()).size).toBe(0);
+});
+
 it('withLock runs one of several calls within atMostEveryMs, and the next after a reset', async () => {
   await using node = await startStore();
   const work = vi.fn(() => 'ran');

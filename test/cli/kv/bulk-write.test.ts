@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
-import { BulkWrite, countChangeBytes } from '../../../src/cli/kv/bulk-write.ts';
+import { BulkWrite } from '../../../src/cli/kv/bulk-write.ts';
 import { isPrefixOfOtherKeys } from '../../../src/cli/kv/kv.ts';
+import { countChangeBytes } from '../../../src/client/batch-writer.ts';
 import type { RaftClient } from '../../../src/client/client-types.ts';
 import { RaftError } from '../../../src/lib/errors.ts';
 import { COMMAND_BYTES_MAX } from '../../../src/lib/limits.ts';

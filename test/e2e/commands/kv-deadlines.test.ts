@@ -73,6 +73,8 @@ it('keeps TTLs as leases until the upgrade is finished, and then dates a change 
   expect(await read('kv list u/ --expiry --keys')).toBe('u/a\tlease\nu/b\tnever\n');
   expect(await read('kv get u/a --json')).toContain('"ttlMs":600000');
   expect(await read('kv delete --prefix u/')).toBe('Deleted 2 keys.\n');
+  await client.put('u/c', '1');
+  expect(await client.deletePrefix('u/', { atomic: false })).toBe(1);
 
   await client.finishUpgrade();
   await cluster.do(`kv import ${file}`);

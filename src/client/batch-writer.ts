@@ -1,0 +1,187 @@
+// Applies any number of changes: in one transaction if they fit, and otherwise in many small ones.
+
+import { RaftError } from '../lib/errors.ts';
+import { COMMAND_BYTES_MAX, TRANSACTION_ITEMS_MAX } from '../lib/limits.ts';
+import { isSparedKey, RESERVED_PREFIX } from '../lib/reserved-prefix.ts';
+import { pluralize } from '../lib/text/pluralize.ts';
+import { hasLifetime } from '../machines/kv/key-lifetime.ts';
+import { encodeKvRequest, type KvRequest, type KvResponse } from '../machines/kv/protocol.ts';
+import { getField, tryParseJsonBytes } from '../net/http/json.ts';
+import { DEADLINE_LEVEL } from '../raft/model/level.ts';
+import type { Condition, Write } from '../raft/model/transaction.ts';
+import type { CallOptions, RaftClient, RequestCallOptions } from './client-types.ts';
+import { listKvItems } from './kv-list.ts';
+import { parseKvResponse } from './kv-response.ts';
+
+interface Client extends Pick<RaftClient, 'query'> {
+  command(command: Uint8Array, options: RequestCallOptions): Promise<{ index: number; response: Uint8Array }>;
+  /** Absent in `testStore`, which has all features. */
+  readonly level?: number;
+}
+
+type KeyWrite = Extract<Write, { op: 'put' | 'delete' }>;
+type Changes = Iterable<KeyWrite> | AsyncIterable<KeyWrite>;
+
+/** A node sends no heartbeats while it applies an entry, so changes that cannot be atomic go in smaller parts. */
+const PART_ITEMS_MAX = 1_000;
+
+const FULL_STORE_TEXT = 'The store is now full, and refuses the puts and locks of all clients.';
+
+interface BatchOptions {
+  readonly verb: 'Deleted' | 'Imported';
+  /** How to finish after a failure. */
+  readonly suggestion: string;
+  readonly ifAbsent?: boolean;
+  /** Applies to each request. */
+  readonly call?: CallOptions;
+  readonly bar?: { draw(progress: { done: number; total: number | undefined }): void; clear(): void };
+}
+
+export class BatchWriter {
+  /** How many changes the cluster has confirmed. */
+  count = 0;
+  /** How many changes were left out because of `ifAbsent`. */
+  existingCount = 0;
+  /** How many keys under `RESERVED_PREFIX` were kept. */
+  sparedCount = 0;
+  /** The index of the last confirmed transaction. */
+  index: number | null = null;
+  firstIndex: number | undefined;
+  #lastKey: string | undefined;
+  #inFlightCount = 0;
+  #isDeletingPrefix = false;
+  protected readonly options: BatchOptions;
+
+  constructor(options: BatchOptions) {
+    this.options = options;
+  }
+
+  /** A listing downloads the values too, so it is the second choice. */
+  async deletePrefix(client: Client, prefix: string): Promise<number> {
+    if (!(await this.#tryDeletePrefix(client, prefix))) await this.send(client, this.listDeletions(client, prefix));
+    return this.count;
+  }
+
+  /** Passes over the keys once. Errors: `too-many` if writers keep ahead of it, so that it might never finish. */
+  async *listDeletions(client: Client, prefix: string): AsyncGenerator<KeyWrite> {
+    let newKeysLeft = TRANSACTION_ITEMS_MAX;
+    for await (const { key, index } of listKvItems(client, { ...this.options.call, prefix })) {
+      // Each old key allows one new key. A new key cannot be skipped, because it may be an old one with a new value.
+      newKeysLeft += index > (this.firstIndex ?? index) ? -1 : 1;
+      if (newKeysLeft < 0) throw new RaftError('too-many', 'Keys are written too fast. Stop the writers.');
+      if (isSparedKey(key, prefix)) this.sparedCount++;
+      else yield { op: 'delete', key };
+    }
+  }
+
+  /** Deletes a prefix in one command. Returns false, with nothing deleted, if the keys must be sent one by one. */
+  async #tryDeletePrefix(client: Client, prefix: string): Promise<boolean> {
+    // Only a listing can count the spared keys.
+    if (RESERVED_PREFIX.startsWith(prefix)) return false;
+    if ((await listKvItems(client, { ...this.options.call, prefix, limit: 1 }).next()).done) return true;
+    if ((client.level ?? DEADLINE_LEVEL) < DEADLINE_LEVEL) return false;
+    this.#isDeletingPrefix = true;
+    const { response, index } = await this.#command(client, { op: 'deletePrefix', prefix });
+    this.#isDeletingPrefix = false;
+    if (getField(getField(tryParseJsonBytes(response), 'error'), 'code') === 'too-many-keys') return false;
+    this.count = (parseKvResponse(response) as KvResponse<'deletePrefix'>).deleted;
+    if (this.count > 0) [this.index, this.firstIndex] = [index, index];
+    return true;
+  }
+
+  /** Sends one transaction at a time, so that other clients' writes get in between, and a failure leaves no gaps. */
+  async send(client: Client, changes: Changes, total?: number, ttlMs?: number): Promise<void> {
+    const { ifAbsent = false, bar, suggestion } = this.options;
+    try {
+      for await (const batch of splitIntoBatches(changes, ifAbsent, ttlMs)) {
+        for (let rest = batch; rest.length > 0;) rest = await this.#sendBatch(client, rest, ttlMs);
+        this.#lastKey = batch.at(-1)?.key;
+        bar?.draw({ done: this.count + this.existingCount, total });
+      }
+    } catch (error) {
+      if (!(error instanceof RaftError)) throw error;
+      if (error.code !== 'outcome-unknown' && error.code !== 'session-expired') this.#inFlightCount = 0;
+      if (this.count + this.#inFlightCount === 0) throw error;
+      const cause = error.code === 'state-full' ? FULL_STORE_TEXT : `The last request failed: ${error.message}`;
+      const suggestions = [...error.suggestions, suggestion];
+      throw new RaftError(error.code, `${this.describeProgress()} ${cause}`, { suggestions, cause: error });
+    } finally {
+      bar?.clear();
+    }
+  }
+
+  /** If existing keys made the transaction fail, returns the other changes. */
+  async #sendBatch(client: Client, batch: readonly KeyWrite[], ttlMs?: number): Promise<readonly KeyWrite[]> {
+    this.#inFlightCount = batch.length;
+    const { index, response: bytes } = await this.#command(client, buildCommand(batch, this.options.ifAbsent, ttlMs));
+    const response = parseKvResponse(bytes) as KvResponse<'txn' | 'cas' | 'put' | 'delete'>;
+    this.#inFlightCount = 0;
+    const existing = new Set('failed' in response ? response.failed : []);
+    if ('swapped' in response && !response.swapped) existing.add(0);
+    this.existingCount += existing.size;
+    if (existing.size > 0) return batch.filter((_, position) => !existing.has(position));
+    this.index = index;
+    this.firstIndex ??= index;
+    this.count += batch.length;
+    return [];
+  }
+
+  #command(client: Client, request: KvRequest) {
+    return client.command(encodeKvRequest(request), { ...this.options.call, machine: 'kv' });
+  }
+
+  protected describeProgress(): string {
+    if (this.#isDeletingPrefix) return 'Either all keys were deleted, or none.';
+    const position = this.#lastKey === undefined ? '' : `, through ${JSON.stringify(this.#lastKey)}`;
+    const doubt = this.#inFlightCount === 0 ? '' : `, and possibly ${this.#inFlightCount} more`;
+    return `${this.options.verb} ${pluralize(this.count, 'key')}${position}${doubt}.`;
+  }
+}
+
+/** Returns the size of a change that is sent alone, with JSON's escapes. */
+export function countChangeBytes(change: KeyWrite, ifAbsent = false): number {
+  return countJsonBytes(buildCommand([change], ifAbsent));
+}
+
+function countJsonBytes(value: object): number {
+  return Buffer.byteLength(JSON.stringify(value));
+}
+
+/** A single change is sent bare, because the largest values leave no room for a transaction around them. */
+function buildCommand(changes: readonly KeyWrite[], ifAbsent = false, ttlMs?: number): KvRequest {
+  const only = changes.length === 1 ? changes[0] : undefined;
+  if (only === undefined || ttlMs !== undefined || (only.op === 'put' && hasLifetime(only)))
+    return { op: 'txn', conditions: ifAbsent ? changes.map(buildAbsence) : [], changes, ttlMs };
+  return ifAbsent && only.op === 'put' ? { ...only, op: 'cas', expect: null } : only;
+}
+
+function buildAbsence({ key }: KeyWrite): Condition {
+  return { key, exists: false };
+}
+
+async function* splitIntoBatches(
+  changes: Changes,
+  ifAbsent: boolean,
+  ttlMs?: number,
+): AsyncGenerator<readonly KeyWrite[]> {
+  const bytesMax = COMMAND_BYTES_MAX - encodeKvRequest(buildCommand([], ifAbsent, ttlMs)).length;
+  let batch: KeyWrite[] = [];
+  let batchBytes = 0;
+  let isAtomic = true;
+  for await (const change of changes) {
+    const bytes = countJsonBytes(change) + (ifAbsent ? countJsonBytes(buildAbsence(change)) + ','.length : 0);
+    if (batch.length === TRANSACTION_ITEMS_MAX || (batch.length > 0 && batchBytes + bytes > bytesMax)) {
+      yield* splitIntoParts(batch);
+      isAtomic = false;
+      batch = [];
+      batchBytes = 0;
+    }
+    batch.push(change);
+    batchBytes += bytes + ','.length;
+  }
+  if (batch.length > 0) yield* isAtomic ? [batch] : splitIntoParts(batch);
+}
+
+function* splitIntoParts(batch: readonly KeyWrite[]): Generator<readonly KeyWrite[]> {
+  for (let at = 0; at < batch.length; at += PART_ITEMS_MAX) yield batch.slice(at, at + PART_ITEMS_MAX);
+}
