@@ -30,7 +30,7 @@ RUN A CLUSTER
 
 READ AND WRITE
   command, query              Write or read: the store, or your state machine
-  kv get|put|delete|list      Keys (also: watch, increment, cas, txn, import)
+  kv get|put|delete|list|txn  Keys (also: watch, increment, touch, cas, import)
   lock NAME -- COMMAND        Run a command while holding a distributed lock
 
 MONITOR (also etcd)

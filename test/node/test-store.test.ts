@@ -47,7 +47,7 @@ it('names what a failed write needed, and refuses a mistaken call', async () => 
   });
   await expect(store.put('a', '1', { keepTtl: true })).rejects.toThrow('requires that "a" exists, to keep its TTL');
   await expect(store.put('a', '1', { ttlMs: 5_000, expiresAtMs: store.now })).rejects.toMatchObject({ code: 'usage' });
-  await expect(store.increment('n', { by: 2 } as never)).rejects.toThrow('increment(key, amount, { max, ttlMs })');
+  await expect(store.increment('n', { by: 2 } as never)).rejects.toThrow('increment(key, amount, { min, max, ttlMs })');
   await expect(store.deletePrefix('')).rejects.toMatchObject({ code: 'usage' });
 });
 

@@ -1,6 +1,7 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { createClient } from '../../../src/client/client.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { unpackSavedFiles } from '../releases/saved-files.ts';
 import { TestCluster } from './cluster-runner.ts';
@@ -50,6 +51,35 @@ it('counts, and brings deleted keys back with their deadlines', async () => {
   });
 });
 
+it('touches a key, and keeps its deadline through cas and txn', async () => {
+  const node = await startNode(join(temporaryDirectory(), 'data'));
+  onTestFinished(async () => void (await node.stop('SIGKILL')));
+  using client = createClient({ servers: node.url });
+  const kv = (command: string) => node.run('kv', ...command.split(' '));
+  const { index } = await client.put('code', 'sent', { ttlMs: 60_000 });
+
+  const { expiresAtMs } = JSON.parse((await kv('touch code --ttl 1h --json')).stdout);
+  expect(expiresAtMs).toBeGreaterThan(Date.now() + 60_000);
+  expect(await client.getItem('code')).toEqual({ value: 'sent', index, expiresAtMs });
+  expect(await kv('touch gone --ttl 1h')).toMatchObject({ code: 3 });
+
+  await kv('cas code sent checked');
+  expect(await kv('cas code sent again')).toMatchObject({ code: 3 });
+  const { stdout } = await kv('txn --if code=checked --put code=used --keep-ttl --touch gone --ttl 2h');
+  expect(stdout).toMatch(/^gone does not exist\nThe transaction was applied/);
+  expect(await client.getItem('code')).toMatchObject({ value: 'used', expiresAtMs });
+  await kv('cas code used kept --ttl 2h');
+  expect((await client.getItem('code'))?.expiresAtMs).toBeGreaterThan(expiresAtMs);
+
+  await using lease = await client.lease({ ttlMs: 600_000 });
+  await client.put('host', 'up', { lease: lease.id });
+  expect((await kv('touch host --ttl 1ms')).stdout).toBe('host keeps its lease\n');
+  await kv('cas host up mine');
+  expect(await client.getItem('host')).toEqual({ value: 'mine', index: expect.any(Number) });
+
+  expect(await kv('increment stock -1 --min 0')).toMatchObject({ code: 3, stderr: expect.stringContaining('below 0') });
+});
+
 it('keeps TTLs as leases until the upgrade is finished, and then dates a change of members', async () => {
   const { snapshot } = unpackSavedFiles('0.6.0');
   await using cluster = await TestCluster.create();
@@ -65,10 +95,14 @@ it('keeps TTLs as leases until the upgrade is finished, and then dates a change 
     ]),
   );
 
-  await expect(client.increment('u/n')).rejects.toMatchObject({
-    code: 'unsupported',
-    suggestions: [expect.stringContaining('upgrade finish')],
-  });
+  for (const call of [() => client.increment('u/n'), () => client.touch('u/n', { ttlMs: 5_000 })])
+    await expect(call()).rejects.toMatchObject({
+      code: 'unsupported',
+      suggestions: [expect.stringContaining('upgrade finish')],
+    });
+  await client.put('code', 'sent', { ttlMs: 600_000.5 });
+  await cluster.do('kv cas code sent checked');
+  expect(await client.getItem('code')).toEqual({ value: 'checked', index: expect.any(Number) });
   await cluster.do(`kv import ${file}`);
   expect(await read('kv list u/ --expiry --keys')).toBe('u/a\tlease\nu/b\tnever\n');
   expect(await read('kv get u/a --json')).toContain('"ttlMs":600000');
