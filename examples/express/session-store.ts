@@ -1,0 +1,44 @@
+import session, { type SessionData } from 'express-session';
+import type { Store } from 'raft-toolkit';
+
+type Done<T = unknown> = (error: unknown, value?: T) => void;
+
+/** How long an idle session lasts if its cookie has no expiry. */
+const IDLE_MS = 24 * 60 * 60_000;
+
+/** A store for express-session. Set `resave: false`, so that a request which changes nothing only calls `touch`. */
+export class RaftSessionStore extends session.Store {
+  readonly #store: Store;
+  readonly #prefix: string;
+
+  constructor(store: Store, prefix = 'sessions/') {
+    super();
+    this.#store = store;
+    this.#prefix = prefix;
+  }
+  override get(id: string, done: Done<SessionData | null>) {
+    const parse = (json?: string) => (json === undefined ? null : JSON.parse(json));
+    settle(this.#store.get(this.#prefix + id).then(parse), done);
+  }
+  override set(id: string, data: SessionData, done?: Done) {
+    settle(this.#store.put(this.#prefix + id, JSON.stringify(data), getLifetime(data)), done);
+  }
+  override touch(id: string, data: SessionData, done?: Done) {
+    settle(this.#store.touch(this.#prefix + id, getLifetime(data)), done);
+  }
+  override destroy(id: string, done?: Done) {
+    settle(this.#store.delete(this.#prefix + id), done);
+  }
+  override clear(done?: Done) {
+    settle(this.#store.deletePrefix(this.#prefix, { atomic: false }), done);
+  }
+}
+
+/** A cookie that has expired, even in 1970, expires its session now. */
+function getLifetime({ cookie: { expires } }: SessionData) {
+  return expires ? { expiresAtMs: Math.max(new Date(expires).getTime(), Date.now()) } : { ttlMs: IDLE_MS };
+}
+
+function settle<T>(call: Promise<T>, done?: Done<T>) {
+  call.then((value) => done?.(null, value), done ?? console.error);
+}
