@@ -7,12 +7,12 @@ import { entriesOf, TIME_MS } from '../../inspect/entries.ts';
 export type Call = readonly [caller: string | undefined, command: object];
 
 /** Encodes a log with ten calls a second. The first call has index 2. */
-export function encodeCalls(calls: readonly Call[]): Uint8Array {
+export function encodeCalls(calls: readonly Call[], level = DEADLINE_LEVEL): Uint8Array {
   const commands = calls.map(([caller, command], i) =>
     encodePayload({ kind: 'command', timeMs: TIME_MS + i * 100, command: encodeUtf8(JSON.stringify(command)) }, caller),
   );
-  const level = encodePayload({ kind: 'level', timeMs: TIME_MS, level: DEADLINE_LEVEL });
-  return encodeFrames(entriesOf([level, ...commands].map((command) => [1, command])));
+  const first = encodePayload({ kind: 'level', timeMs: TIME_MS, level });
+  return encodeFrames(entriesOf([first, ...commands].map((command) => [1, command])));
 }
 
 export function createTransaction(key: string, value: string, expected: string): object {

@@ -122,6 +122,8 @@ export interface ReplayedEntry<Effect extends EntryEffect = EntryEffect> {
 /** The part of an entry's effect that all systems report. */
 export interface EntryEffect {
   readonly changes: readonly EntryChange[];
+  /** See `ReplayedEffect`. */
+  readonly touched?: readonly KeyStateItem[] | undefined;
   /** See `ForeignEffect`. */
   readonly revision?: number | undefined;
 }
@@ -157,6 +159,8 @@ export interface RecorderOptions {
   readonly decrypt?: Decrypt | undefined;
   /** Formats the values that it recognizes, such as Kubernetes objects, so that people can compare them. */
   readonly formatValue?: ((value: Uint8Array) => string | undefined) | undefined;
+  /** Whether a new deadline without a write counts as a change of its key. */
+  readonly includesTouches?: boolean;
 }
 
 /** Builds the history of keys: `record` stores each change as an opaque `Item`, and `toKeyChange` formats an item. */

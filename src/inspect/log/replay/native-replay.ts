@@ -73,7 +73,7 @@ async function* replayBatches(
   }
 }
 
-type ChangedValues = Pick<KeyChange, 'before' | 'after' | 'lock'>;
+type ChangedValues = Pick<KeyChange, 'before' | 'after' | 'lock'> & { readonly expiresAtMs?: number | undefined };
 
 /** Formatted only on demand, because the viewer records every change and shows three. */
 interface NativeChange extends ChangedValues {
@@ -83,20 +83,23 @@ interface NativeChange extends ChangedValues {
 function createNativeRecorder(options: RecorderOptions): ChangeRecorder<NativeChange, ReplayedEffect> {
   return {
     mayReviseEarlierChanges: false,
-    record({ frame, effect: { changes, lock } }, sink) {
+    record({ frame, effect: { changes, lock, touched = [] } }, sink) {
       let entry: NativeChange['entry'] | undefined;
-      const addChange = (key: string, { before, after, lock }: ChangedValues) => {
+      const addChange = (key: string, { before, after, lock, expiresAtMs }: ChangedValues) => {
         entry ??= describeEntry(frame);
-        const item = lock === undefined ? { entry, before, after } : { entry, before, after, lock };
+        const item = { entry, before, after, ...(lock && { lock }), ...(expiresAtMs && { expiresAtMs }) };
         sink.add({ key, index: frame.index, item, valueBytes: (before?.length ?? 0) + (after?.length ?? 0) });
       };
       for (const change of changes) addChange(change.key, change);
+      if (options.includesTouches)
+        for (const { key, value, expiresAtMs } of touched) addChange(key, { before: value, after: value, expiresAtMs });
       if (lock !== undefined && (options.key ?? options.prefix) !== undefined)
         addChange(lock.name, describeHolderChange(lock));
     },
-    toKeyChange({ entry: { index, term, timeMs, op, caller }, ...values }) {
+    toKeyChange({ entry: { index, term, timeMs, op, caller }, expiresAtMs, ...values }) {
       const time = timeMs === undefined ? null : formatUtcTime(timeMs);
-      return { index: String(index), term: String(term), time, op, caller, ...values };
+      const touch = expiresAtMs && { change: `same value, new deadline: ${formatUtcTime(expiresAtMs)}` };
+      return { index: String(index), term: String(term), time, op, caller, ...values, ...touch };
     },
   };
 }

@@ -1,7 +1,7 @@
 import { createNumberColumn, findPartitionPoint } from '../../log/index/columns.ts';
 import type { ReplayedEntry } from '../../log/replay/log-replay.ts';
 
-/** `changed` means that the entry changed a key or the holder of a lock. */
+/** `changed` means that the entry changed a key, its deadline, or the holder of a lock. */
 export type Outcome = 'changed' | 'unchanged' | 'unknown';
 
 /** The outcome of each replayed entry of a native log. It takes 8 bytes for an unchanged entry, and none for others. */
@@ -16,7 +16,8 @@ export class EntryOutcomes {
     if (index <= this.lastIndex) return;
     if (index > this.lastIndex + 1n) this.#firstIndex = index;
     this.lastIndex = index;
-    if (effect.changes.length === 0 && !('lock' in effect && effect.lock)) this.#unchangedIndexes.push(Number(index));
+    const hasOtherEffect = ('lock' in effect && effect.lock) || effect.touched;
+    if (effect.changes.length === 0 && !hasOtherEffect) this.#unchangedIndexes.push(Number(index));
   }
 
   find(index: bigint): Outcome {

@@ -344,8 +344,12 @@ class LogPass {
   #record(entry: ReplayedEntry, sink: ChangeSink<unknown>): void {
     const { frame, effect } = entry;
     // For the outcomes, the replay reports all keys even if the pass tracks one. Recording them all would be slow.
+    const isTracked = ({ key }: { readonly key: string }) => key === this.onlyKey;
     const isSkipped =
-      this.#outcomes && this.onlyKey !== undefined && !effect.changes.some(({ key }) => key === this.onlyKey);
+      this.#outcomes &&
+      this.onlyKey !== undefined &&
+      !effect.changes.some(isTracked) &&
+      !effect.touched?.some(isTracked);
     if (!isSkipped) this.#recorder?.record(entry, sink);
     this.lastReadIndex = frame.index;
     this.#outcomes?.add(entry);
@@ -382,7 +386,8 @@ class LogPass {
       isFollowing: true,
     });
     this.#canContinue = replay.readAppended !== undefined;
-    this.#recorder = replay.createRecorder({ secrets: new SecretMasker(areSecretsMasked), formatValue });
+    const secrets = new SecretMasker(areSecretsMasked);
+    this.#recorder = replay.createRecorder({ secrets, formatValue, includesTouches: true });
     this.#indexesAfterGaps = replay.gaps.indexesAfterGaps;
     const sink: ChangeSink<unknown> = {
       // A replay of one key also reports rejected writes of other keys. Drop those, but keep changes of key ranges.
