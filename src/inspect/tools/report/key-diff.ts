@@ -1,6 +1,7 @@
 // Compares two states key by key. A first pass keeps one hash for each key, and a second reads only those that differ.
 
 import { areBytesEqual, toBytes } from '../../../lib/bytes.ts';
+import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { toBinaryKey } from '../../etcd/format/request.ts';
 import { UNDECODABLE_MARK } from '../../etcd/kubernetes/decodability.ts';
 import { describeObjectDiff } from '../../etcd/kubernetes/describe-object.ts';
@@ -11,7 +12,7 @@ import { checkItem, type KeyStateItem } from '../../model/key-state.ts';
 import { KeyTable } from '../../model/key-table.ts';
 
 export interface KeyDifference {
-  /** `rewritten` means that the value is the same, but its revisions, version or lease are not. */
+  /** `rewritten` means that the value is the same, but its revisions, version, lease or deadline are not. */
   readonly op: 'added' | 'removed' | 'changed' | 'rewritten';
   readonly before: KeyStateItem | undefined;
   readonly after: KeyStateItem | undefined;
@@ -73,6 +74,7 @@ function describeMetadataDiff(before: KeyStateItem, after: KeyStateItem): string
     .join(', ');
 }
 
-export function listMetadata({ index, revision, properties }: KeyStateItem): Readonly<Record<string, unknown>> {
-  return { index, revision, ...properties };
+export function listMetadata(item: KeyStateItem): Readonly<Record<string, unknown>> {
+  const { index, revision, expiresAtMs, properties } = item;
+  return { index, revision, expires: expiresAtMs && formatUtcTime(expiresAtMs), ...properties };
 }
