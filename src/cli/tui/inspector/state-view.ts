@@ -59,7 +59,7 @@ function renderKvContents(
   const countPrefix = changes.length > 1 ? `${changes.length} keys: ` : '';
   const noChangeText =
     // Locks are listed like keys, so `locks.keyCount` is 0 if no lock is held.
-    locks.keyCount === 0 ? 'This entry changes nothing.' : 'This entry changes no key or lock.';
+    locks.keyCount === 0 ? 'This entry changes no value.' : 'This entry changes no value or lock.';
   const summary =
     changeDescriptions.length === 0
       ? wrapToLines(noChangeText, columns, 'dim')
