@@ -34,7 +34,7 @@ export interface Coordination {
 }
 
 export type TransactionResult =
-  /** If there is an `increment` or a `deletePrefix`, `results` has its value or count at the position of its change. */
+  /** By change, `results` has the value of an `increment`, or the number of keys that a `deletePrefix` or `touch` found. */
   | { readonly applied: true; readonly index: number; readonly results?: readonly (number | null)[] }
   /** `failed` lists the conditions that did not hold, and `failedChanges` those that failed for a bound or `keepTtl`. */
   | { readonly applied: false; readonly failed: readonly Condition[]; readonly failedChanges?: readonly Write[] };

@@ -172,7 +172,7 @@ const touch: ChangeOperation<'touch'> = {
   getNewValue: () => null,
   describe: (touch) => `touch ${quote(touch.key)}${formatLifetime(touch)}`,
   words: 'touch for until',
-  noChangeReason: 'a touch sets only the deadline',
+  noChangeReason: 'the key did not exist, or had a lease',
   change: {
     schema: TOUCH_SCHEMA,
     findProblem: (fields) =>
