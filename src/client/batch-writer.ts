@@ -25,6 +25,9 @@ type Changes = Iterable<KeyWrite> | AsyncIterable<KeyWrite>;
 /** A node sends no heartbeats while it applies an entry, so changes that cannot be atomic go in smaller parts. */
 const PART_ITEMS_MAX = 1_000;
 
+/** How often writers may get ahead of the deletion of a prefix. */
+const BURSTS_MAX = 3;
+
 const FULL_STORE_TEXT = 'The store is now full, and refuses the puts and locks of all clients.';
 
 interface BatchOptions {
@@ -64,11 +67,16 @@ export class BatchWriter {
 
   /** Passes over the keys once. Errors: `too-many` if writers keep ahead of it, so that it might never finish. */
   async *listDeletions(client: Client, prefix: string): AsyncGenerator<KeyWrite> {
-    let newKeysLeft = TRANSACTION_ITEMS_MAX;
+    let [newKeysLeft, burstCount] = [TRANSACTION_ITEMS_MAX, 0];
+    let burstIndex: number | null = null;
     for await (const { key, index } of listKvItems(client, { ...this.options.call, prefix })) {
       // Each old key allows one new key. A new key cannot be skipped, because it may be an old one with a new value.
-      newKeysLeft += index > (this.firstIndex ?? index) ? -1 : 1;
-      if (newKeysLeft < 0) throw new RaftError('too-many', 'Keys are written too fast. Stop the writers.');
+      newKeysLeft += index > (burstIndex ?? this.firstIndex ?? index) ? -1 : 1;
+      if (newKeysLeft < 0) {
+        if (++burstCount > BURSTS_MAX) throw new RaftError('too-many', 'Keys are written too fast. Stop the writers.');
+        // The writers may have finished, so what they have written until now counts as old.
+        [newKeysLeft, burstIndex] = [TRANSACTION_ITEMS_MAX, this.index];
+      }
       if (isSparedKey(key, prefix)) this.sparedCount++;
       else yield { op: 'delete', key };
     }

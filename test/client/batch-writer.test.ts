@@ -80,6 +80,16 @@ it('deletes old keys that are rewritten meanwhile, beside a steady writer', asyn
   expect([...(await store.list()).keys()].filter((key) => !key.startsWith('s/new/'))).toEqual([]);
 });
 
+it('finishes after a burst that has rewritten most keys', async () => {
+  const { store, fill } = openStore(async (step) => {
+    if (step === 1) await fill('s/b', 40_000, 'changed');
+  });
+  await fill('s/a', 12_000);
+  await fill('s/b', 40_000);
+
+  expect(await store.deletePrefix('s/', IN_STEPS)).toBe(52_000);
+});
+
 it('stops if a writer keeps ahead of it', async () => {
   const { store, fill } = openStore((step) => fill(`s/new/${100 + step}/`, 1_000));
   await fill('s/a', 12_000);
