@@ -159,8 +159,6 @@ export interface RecorderOptions {
   readonly decrypt?: Decrypt | undefined;
   /** Formats the values that it recognizes, such as Kubernetes objects, so that people can compare them. */
   readonly formatValue?: ((value: Uint8Array) => string | undefined) | undefined;
-  /** Whether a new deadline without a write counts as a change of its key. */
-  readonly includesTouches?: boolean;
 }
 
 /** Builds the history of keys: `record` stores each change as an opaque `Item`, and `toKeyChange` formats an item. */

@@ -91,8 +91,7 @@ function createNativeRecorder(options: RecorderOptions): ChangeRecorder<NativeCh
         sink.add({ key, index: frame.index, item, valueBytes: (before?.length ?? 0) + (after?.length ?? 0) });
       };
       for (const change of changes) addChange(change.key, change);
-      if (options.includesTouches)
-        for (const { key, value, expiresAtMs } of touched) addChange(key, { before: value, after: value, expiresAtMs });
+      for (const { key, value, expiresAtMs } of touched) addChange(key, { before: value, after: value, expiresAtMs });
       if (lock !== undefined && (options.key ?? options.prefix) !== undefined)
         addChange(lock.name, describeHolderChange(lock));
     },

@@ -386,8 +386,7 @@ class LogPass {
       isFollowing: true,
     });
     this.#canContinue = replay.readAppended !== undefined;
-    const secrets = new SecretMasker(areSecretsMasked);
-    this.#recorder = replay.createRecorder({ secrets, formatValue, includesTouches: true });
+    this.#recorder = replay.createRecorder({ secrets: new SecretMasker(areSecretsMasked), formatValue });
     this.#indexesAfterGaps = replay.gaps.indexesAfterGaps;
     const sink: ChangeSink<unknown> = {
       // A replay of one key also reports rejected writes of other keys. Drop those, but keep changes of key ranges.
