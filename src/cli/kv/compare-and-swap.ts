@@ -1,6 +1,7 @@
 import type { RaftClient } from '../../client/client-types.ts';
 import { getClusterLevel } from '../../client/http-client.ts';
-import type { KvCommand, KvResponse } from '../../machines/kv/protocol.ts';
+import { COMMAND_BYTES_MAX } from '../../lib/limits.ts';
+import { encodeKvRequest, type KvCommand, type KvResponse } from '../../machines/kv/protocol.ts';
 import { DEADLINE_LEVEL } from '../../raft/model/level.ts';
 import { queryKv, sendKvCommand } from './kv.ts';
 
@@ -20,14 +21,17 @@ export async function compareAndSwap(
     const item = read.found ? read : undefined;
     if ((item?.value ?? null) !== expect)
       return { ok: true, swapped: false, found: read.found, ...(item && { value: item.value }) };
-    // A lease with a `ttlMs` has no owner: it is a TTL from before `DEADLINE_LEVEL`.
-    const hasOwner = item?.lease !== undefined && item.ttlMs === undefined;
-    const sameValue = expect === null ? { key, exists: false } : { key, value: expect };
-    const result = await client.transaction({
-      conditions: [hasOwner ? { key, index: item.index } : sameValue],
-      changes: [{ op: 'put', key, value, keepTtl: (ttlMs === undefined && !hasOwner) || undefined }],
+    const transaction = {
+      conditions: [expect === null ? { key, exists: false } : { key, value: expect }],
+      changes: [{ op: 'put', key, value, keepTtl: ttlMs === undefined || undefined }] as const,
       ttlMs,
-    });
+    };
+    // A lease with a `ttlMs` has no owner: it is a TTL from before `DEADLINE_LEVEL`.
+    const hasTtl = (ttlMs ?? item?.ttlMs ?? item?.expiresAtMs) !== undefined;
+    // The largest values leave no room for a transaction around them.
+    const isTooLarge = encodeKvRequest({ op: 'txn', ...transaction }).length > COMMAND_BYTES_MAX;
+    if (!hasTtl && (item?.lease !== undefined || isTooLarge)) return await sendCas();
+    const result = await client.transaction(transaction);
     if (result.applied) return { ok: true, swapped: true, index: result.index };
   }
 }

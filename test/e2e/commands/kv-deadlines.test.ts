@@ -2,6 +2,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/client/client.ts';
+import { COMMAND_BYTES_MAX } from '../../../src/lib/limits.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { unpackSavedFiles } from '../releases/saved-files.ts';
 import { TestCluster } from './cluster-runner.ts';
@@ -77,6 +78,12 @@ it('touches a key, and keeps its deadline through cas and txn', async () => {
   await kv('cas host up mine');
   expect(await client.getItem('host')).toEqual({ value: 'mine', index: expect.any(Number) });
 
+  await client.put('large', 'a');
+  const input = 'x'.repeat(COMMAND_BYTES_MAX - 60);
+  expect(await raft(patient(['kv', 'cas', 'large', 'a', '-', '--server', node.url]), { input })).toMatchObject({
+    code: 0,
+  });
+
   expect(await kv('increment stock -1 --min 0')).toMatchObject({ code: 3, stderr: expect.stringContaining('below 0') });
 });
 
@@ -100,6 +107,9 @@ it('keeps TTLs as leases until the upgrade is finished, and then dates a change 
       code: 'unsupported',
       suggestions: [expect.stringContaining('upgrade finish')],
     });
+  const shortFile = join(temporaryDirectory(), 'short.json');
+  writeFileSync(shortFile, toLines([{ key: 'short', value: '1', ttlMs: 500 }]));
+  expect(await read(`kv import ${shortFile}`)).toContain('Imported 1 key.');
   await client.put('code', 'sent', { ttlMs: 600_000.5 });
   await cluster.do('kv cas code sent checked');
   expect(await client.getItem('code')).toEqual({ value: 'checked', index: expect.any(Number) });
