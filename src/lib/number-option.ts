@@ -1,7 +1,7 @@
 // Reads the numeric options of the library. Plain JavaScript often passes them as text, from `process.env`.
 
 import { createUsageError } from './errors.ts';
-import { LEASE_TTL_MS_MAX } from './limits.ts';
+import { LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN } from './limits.ts';
 
 /** Node's timers fire at once if their delay is longer than this, which is almost 25 days. */
 const TIMER_DELAY_MS_MAX = 2 ** 31 - 1;
@@ -27,6 +27,10 @@ export function readInteger(name: string, option: unknown, min = 0): number | un
 /** Reads the TTL of a key, and rounds it up. */
 export function readKeyTtlMs(option: unknown): number | undefined {
   return readNumber('ttlMs', typeof option === 'number' ? Math.ceil(option) : option, LEASE_TTL_MS_MAX, 1);
+}
+
+export function readLeaseTtlMs(option: unknown): number | undefined {
+  return readNumber('ttlMs', option, LEASE_TTL_MS_MAX, LEASE_TTL_MS_MIN);
 }
 
 /** Reads a duration, and shortens it to what a timer can wait. */

@@ -7,7 +7,7 @@ import { INDEX_MAX } from '../../lib/limits.ts';
 import { describeInvalidJson } from '../../lib/text/error-place.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
-import { normalizeTtl } from '../../machines/kv/key-lifetime.ts';
+import { normalizeLifetime } from '../../machines/kv/key-lifetime.ts';
 import { parseTxn } from '../../machines/kv/txn-command.ts';
 import { LEVEL_MAX } from '../../raft/model/level.ts';
 import type { Condition, Transaction, Write } from '../../raft/model/transaction.ts';
@@ -53,7 +53,7 @@ export function parseTransactionInput(bytes: Uint8Array): Transaction {
   const json = tryParseJson(decodeTextFile(bytes)?.trim());
   if (json === undefined) throw createInvalidTransactionError(describeInvalidJson(bytes));
   if (!isRecord(json)) throw createInvalidTransactionError('it is not a JSON object');
-  const parsed = parseTxn(normalizeTtl(json, LEVEL_MAX));
+  const parsed = parseTxn(normalizeLifetime(json, LEVEL_MAX));
   if (parsed.ok) return parsed.command;
   const { message } = parsed.problem;
   throw createInvalidTransactionError(`${locateProblem(json, message)}${message}`);

@@ -1,7 +1,7 @@
 import { linkSignals } from '../../lib/abort.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { LEASE_TTL_MS } from '../../lib/limits.ts';
-import { readInteger, readNumber } from '../../lib/number-option.ts';
+import { readInteger, readLeaseTtlMs, readNumber } from '../../lib/number-option.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { escapeLineBreaks } from '../../lib/text/terminal-escape.ts';
 import { sleepOnClock } from '../../lib/time.ts';
@@ -33,7 +33,7 @@ export class LockRequest {
 
   constructor(connection: KvConnection, keeper: LeaseKeeper, options: LockRequestOptions) {
     const waitMs = readNumber('waitMs', options.waitMs);
-    const [ttlMs, slots] = [readInteger('ttlMs', options.ttlMs), readInteger('slots', options.slots)];
+    const [ttlMs, slots] = [readLeaseTtlMs(options.ttlMs), readInteger('slots', options.slots)];
     this.#connection = connection;
     this.#leaseKeeper = keeper;
     this.#options = { ...options, waitMs, ttlMs, slots };

@@ -5,6 +5,7 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { keyTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { keyArgument, parseAmount, sendKvCommand } from '../../cli/kv/kv.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { formatUtcTime } from '../../lib/sys/format-time.ts';
 
 const boundFlag = Flags.custom<number>({ helpValue: 'N', parse: async (text) => parseAmount(text) });
 
@@ -42,7 +43,9 @@ export class KvIncrement extends BaseCommand {
     );
     const { incremented, count, expiresAtMs } = response;
     const bound = by < 0 && min !== undefined ? `below ${min}` : `above ${max}`;
-    if (!incremented) throw new RaftError('answered-no', `The key "${key}" was not incremented: it would be ${bound}.`);
+    const expiry = expiresAtMs === undefined ? '' : ` It expires at ${formatUtcTime(expiresAtMs)}.`;
+    if (!incremented)
+      throw new RaftError('answered-no', `The key "${key}" was not incremented: it would be ${bound}.${expiry}`);
     this.printResult({ key, count, expiresAtMs }, () => String(count));
   }
 }

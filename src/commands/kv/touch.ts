@@ -25,12 +25,12 @@ exist, nothing is created and the exit code is 3.`;
   async run(): Promise<void> {
     const { args, flags } = await this.parse(KvTouch);
     const { key } = args;
-    const { response, index } = await this.sendWithInterruptNotice(() =>
+    const { response } = await this.sendWithInterruptNotice(() =>
       withClient(flags, (client) => sendKvCommand(client, { op: 'touch', key, ttlMs: flags.ttl })),
     );
     if (!response.found) throw new RaftError('answered-no', `Nothing was changed: the key "${key}" does not exist.`);
     const { expiresAtMs } = response;
     const outcome = expiresAtMs === undefined ? 'keeps its lease' : `expires at ${formatUtcTime(expiresAtMs)}`;
-    this.printResult({ key, index, expiresAtMs }, () => `${escapeLineIfTty(key)} ${outcome}`);
+    this.printResult({ key, expiresAtMs }, () => `${escapeLineIfTty(key)} ${outcome}`);
   }
 }

@@ -16,11 +16,15 @@ export function isValidStart(startMs: unknown): startMs is number | undefined {
   return startMs === undefined || isIntegerInRange(startMs, 0, Number.MAX_SAFE_INTEGER / 2);
 }
 
-/** From `TOUCH_LEVEL` on, a null `ttlMs` counts as omitted, and a fraction is rounded up. */
-export function normalizeTtl(fields: CommandFields, level: number): CommandFields {
-  if (level < TOUCH_LEVEL || fields.ttlMs === undefined || Number.isInteger(fields.ttlMs)) return fields;
-  const { ttlMs, ...rest } = fields;
-  return ttlMs === null ? rest : { ...rest, ttlMs: typeof ttlMs === 'number' ? Math.ceil(ttlMs) : ttlMs };
+/** From `TOUCH_LEVEL` on, a null time counts as omitted, and a fraction of a millisecond is rounded up. */
+export function normalizeLifetime(fields: CommandFields, level: number): CommandFields {
+  return level < TOUCH_LEVEL ? fields : normalizeTime(normalizeTime(fields, 'ttlMs'), 'expiresAtMs');
+}
+
+function normalizeTime(fields: CommandFields, name: keyof KeyLifetime): CommandFields {
+  if (fields[name] === undefined || Number.isInteger(fields[name])) return fields;
+  const { [name]: ms, ...rest } = fields;
+  return ms === null ? rest : { ...rest, [name]: typeof ms === 'number' ? Math.ceil(ms) : ms };
 }
 
 export function findTtlProblem(subject: string, { ttlMs }: CommandFields, level: number): string | undefined {

@@ -10,7 +10,7 @@ import {
   type ParseResult,
   rejectCommand,
 } from './command-fields.ts';
-import { findTtlProblem, hasLifetime, isValidStart, normalizeTtl, START_TEXT } from './key-lifetime.ts';
+import { findTtlProblem, hasLifetime, isValidStart, normalizeLifetime, START_TEXT } from './key-lifetime.ts';
 import { parseChange, TOUCH_LIFETIME_TEXT } from './operations/changes.ts';
 import type { TxnCommand } from './protocol.ts';
 
@@ -23,7 +23,7 @@ export function parseTxn(fields: CommandFields, level = LEVEL_MAX): ParseResult<
     return rejectCommand(
       'txn takes a list of "changes", and optionally a list of "conditions", and "ttlMs" or "lease"',
     );
-  const changes = sentChanges.map((change) => normalizeTtl(Object(change), level) as unknown as Write);
+  const changes = sentChanges.map((change) => normalizeLifetime(Object(change), level) as unknown as Write);
   if (Math.max(conditions.length, changes.length) > TRANSACTION_ITEMS_MAX)
     return rejectCommand(`txn takes at most ${TRANSACTION_ITEMS_MAX} conditions, and as many changes`);
   if (!conditions.every(isCondition))

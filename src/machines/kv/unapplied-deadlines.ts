@@ -38,16 +38,14 @@ export class UnappliedDeadlines {
     const parsed = text.includes('"startMs"') || text.includes('"expiresAtMs"') ? parseKvCommand(bytes) : undefined;
     if (!parsed?.ok || !getOperation(parsed.command).setsDeadlines) return;
     const command = parsed.command as TxnCommand | ((Increment | Touch) & TtlStart);
-    const changes = (command.op === 'txn' ? command.changes : [command]).filter(
-      (each) => each.op !== 'delete' && each.op !== 'deletePrefix',
-    );
+    const changes = (command.op === 'txn' ? command.changes : [command]) as readonly (KeyLifetime & { key?: string })[];
     const getAtMs = ({ expiresAtMs = Infinity, ttlMs = Infinity }: KeyLifetime) =>
       Math.min(expiresAtMs, (command.startMs ?? Infinity) + ttlMs);
     const forget = () => this.#writes.remove(write);
     const write: UnappliedWrite = {
       atMs: Math.min(getAtMs(command), ...changes.map(getAtMs)),
       sequence: ++this.#sequence,
-      keys: new Set(changes.map(({ key }) => key)),
+      keys: new Set(changes.map(({ key }) => key).filter((key) => key !== undefined)),
       applied: waitUntilApplied().then(forget, forget),
     };
     this.#writes.add(write);

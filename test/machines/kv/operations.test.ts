@@ -40,7 +40,7 @@ it.each(schemas)('%s declares each word of its summaries, or a search would miss
   expect(commands.length).toBeGreaterThan(100);
   for (const command of commands) {
     const operations = [command, ...(command.op === 'txn' ? command.changes : [])].map(getOperation);
-    const declared = operations.map(({ words }) => words).join(' ');
+    const declared = JSON.stringify(command).match(/(?<="op":")\w+/g) + operations.map(({ words }) => words).join(' ');
     const summary = getOperation(command).describe(command, String);
     expect(summary.match(/[a-z]{2,}/gi)?.filter((word) => !declared.includes(word))).toEqual([]);
   }

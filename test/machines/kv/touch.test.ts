@@ -265,6 +265,12 @@ describe('a TTL', () => {
     );
   });
 
+  it('as a time is rounded up too', () => {
+    const store = new Store();
+    store.apply(txn(put('a', { expiresAtMs: START_MS + 0.5, ttlMs: null })));
+    expect(store.get('a').expiresAtMs).toBe(START_MS + 1);
+  });
+
   it('of a lease is still at least a second', () => {
     expect(new Store().apply({ op: 'grant', ttlMs: 999 }).ok).toBe(false);
   });

@@ -264,7 +264,8 @@ it('the store takes and answers each operation as described, also with its error
     ['Command', { op: 'cas', key: 'k', expect: null, value: 'v' }],
     ['Command', { op: 'replace', key: 'k', index: null, value: null }],
     ['Command', { op: 'delete', key: 'k' }],
-    ['Command', { op: 'increment', key: 'n', by: -1, ttlMs: 600_000 }],
+    ['Command', { op: 'increment', key: 'n', by: -1, min: -1, ttlMs: 600_000, withDeadline: true }],
+    ['Command', { op: 'touch', key: 'n', ttlMs: 600_000 }],
     [
       'Command',
       {
@@ -313,7 +314,7 @@ it('any node names an invalid field, and the replicated response stays as it is'
     ['changes', { op: 'txn' }],
     ['changes[0]', { op: 'txn', changes: [null] }],
     ['changes[1].value', { op: 'txn', changes: [PUT, { op: 'delete', key: 'x', value: '' }] }],
-    ['changes[0].ttlMs', { op: 'txn', changes: [{ ...PUT, ttlMs: 999 }] }],
+    ['changes[0].ttlMs', { op: 'txn', changes: [{ ...PUT, ttlMs: 0 }] }],
     ['conditions[0].value', { ...TXN, conditions: [{ key: 'k', value: '', index: 3 }] }],
     ['conditions[0].index', { ...TXN, conditions: [{ key: 'k', index: 0 }] }],
     ['slots', { ...LOCK, slots: 0 }],

@@ -82,9 +82,9 @@ const increment: ChangeOperation<'increment'> = {
   kind: 'update',
   schema: defineRequest('increment', { key }, { ...INCREMENT_FIELDS, withDeadline: flag }),
   parse(fields, level) {
-    const { withDeadline, ...change } = fields;
-    const isKnown = level >= TOUCH_LEVEL && typeof withDeadline === 'boolean';
-    return parseTimedChange(isKnown ? change : fields, level);
+    if (level < TOUCH_LEVEL || typeof fields.withDeadline !== 'boolean') return parseTimedChange(fields, level);
+    const { withDeadline: _, ...change } = fields;
+    return parseTimedChange(change, level);
   },
   listAccesses: listKeyWrite,
   setsDeadlines: true,
@@ -106,22 +106,24 @@ const increment: ChangeOperation<'increment'> = {
   },
   getNewValue: () => null,
   describe({ key, by = 1, max, min, ttlMs }) {
-    const bounds = `${max === undefined ? '' : ` up to ${max}`}${min === undefined ? '' : ` down to ${min}`}`;
+    const bounds = `${max === undefined ? '' : ` up to ${max}`}${min === undefined ? '' : ` to at least ${min}`}`;
     return `incr ${quote(key)} by ${by}${bounds}${ttlMs === undefined ? '' : ` (TTL ${ttlMs / 1_000} s)`}`;
   },
-  words: 'incr by up down to TTL',
+  words: 'incr by up to at least TTL',
   label: 'incr',
   noChangeReason: 'it would pass its bound, or the value is not an integer',
   change: {
     schema: defineRequest('increment', { key }, INCREMENT_FIELDS),
     findProblem(fields, level) {
-      const integers = level < TOUCH_LEVEL ? ['by', 'max'] : ['by', 'max', 'min'];
+      const { key, by, min, max } = fields;
       const isValid =
-        hasOnlyFields(fields, ['op', 'key', ...integers, 'ttlMs']) &&
-        typeof fields.key === 'string' &&
-        integers.every((name) => fields[name] === undefined || Number.isSafeInteger(fields[name]));
-      if (isValid) return Number(fields.min) > Number(fields.max) ? '"min" is above "max"' : undefined;
-      return `increment takes a text "key", and optionally the integers ${integers.map(quote).join(', ')} and "ttlMs"`;
+        hasOnlyFields(fields, ['op', 'key', 'by', 'max', 'ttlMs', 'min']) &&
+        typeof key === 'string' &&
+        (min === undefined || level >= TOUCH_LEVEL) &&
+        [by, min, max].every((each) => each === undefined || Number.isSafeInteger(each));
+      if (isValid) return Number(min) > Number(max) ? '"min" is above "max"' : undefined;
+      const bounds = level < TOUCH_LEVEL ? '"max"' : '"min", "max"';
+      return `increment takes a text "key", and optionally the integers "by", ${bounds} and "ttlMs"`;
     },
     plan: planIncrement,
   },
@@ -171,7 +173,7 @@ const touch: ChangeOperation<'touch'> = {
   },
   getNewValue: () => null,
   describe: (touch) => `touch ${quote(touch.key)}${formatLifetime(touch)}`,
-  words: 'touch for until',
+  words: 'for until',
   noChangeReason: 'the key did not exist, or had a lease',
   change: {
     schema: TOUCH_SCHEMA,
@@ -263,7 +265,7 @@ function parseTimedChange({ startMs, ...fields }: CommandFields, level: number):
   const parsed = parseChange(fields, level);
   if (!parsed.ok) return parsed;
   return isValidStart(startMs)
-    ? validateKey({ ...(parsed.command as Increment | Touch), startMs })
+    ? validateKey(Object.assign(parsed.command as Increment | Touch, { startMs }))
     : rejectCommand(START_TEXT);
 }
 
