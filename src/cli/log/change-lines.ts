@@ -50,6 +50,10 @@ function formatNativeChange(change: KeyChange, width?: number): string {
   const label = formatKeyLabel(change);
   const columns = formatNativeColumns(index, term, time === null ? '' : formatLocalTime(Date.parse(time)), op);
   const suffix = `${lock === undefined ? '' : describeLockChange(lock)}${caller === null ? '' : ` by ${escapeControlCharacters(caller)}`}`;
+  if (change.change !== undefined) {
+    const text = `${label}${change.change}${suffix}`;
+    return width === undefined ? `${columns}${text}` : fitChange(columns, text, width);
+  }
   if (width !== undefined) {
     const row = `${columns}${label}${formatKvValue(before)}${ARROW}${formatKvValue(after)}${suffix}`;
     if (fitsWidth(row, width)) return escapeControlCharacters(row);

@@ -38,7 +38,7 @@ it('the log tools show the deadline of a touch, and no write', async () => {
     ['s/alone', 's/leased', 's/missing', 's/in-txn'].map((key) => ({ key, value: null })),
   );
   expect(await read('log', 'inspect', log, '--grep', 'least')).toContain('"s/count" by -1 to at least 1 (TTL 14400 s)');
-  expect(await read('log', 'blame', 's/alone', log)).toMatch(/ put .*\n.* touch +same value, new deadline: 20/);
+  expect(await read('log', 'blame', 's/alone', log)).toMatch(/ txn .*\n.* touch +same value, new deadline: 20/);
   const differences = await read('log', 'diff', '--keys', `${log}@${index}`, `${log}@${index + 5}`);
   expect([...differences.matchAll(/(\S+) {2}expires: \S+ -> (\S+)/g)].map((match) => match.slice(1))).toEqual(
     items.flatMap(({ key, expiresAtMs }) => (expiresAtMs ? [[key, new Date(expiresAtMs).toISOString()]] : [])),
