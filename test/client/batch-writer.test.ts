@@ -39,6 +39,14 @@ it.each([
   expect(await store.deletePrefix('s/', IN_STEPS)).toBe(0);
 });
 
+it('passes on an error that is not its own, such as the reason of an abort', async () => {
+  const reason = new Error('Shutting down.');
+  const { store, fill } = openStore(() => Promise.reject(reason));
+  await fill('s/', 12_000);
+
+  await expect(store.deletePrefix('s/', IN_STEPS)).rejects.toBe(reason);
+});
+
 it('spares internal keys, and refuses the empty prefix', async () => {
   const { store } = openStore();
   for (const key of ['raft/a', 'rate/a']) await store.put(key, '');

@@ -123,8 +123,8 @@ it('an invalid request is reported as such, even before the cluster has enabled 
   }
   using early = createClient({ servers: urls.slice(0, 2), timeoutMs: 60_000 });
 
-  await expect(early.lock('a', { ttlMs: 5 })).rejects.toMatchObject({
+  await expect(early.lock('a', { slots: 1_000 })).rejects.toMatchObject({
     code: 'machine-error',
-    message: expect.stringContaining('ttlMs'),
+    message: expect.stringContaining('"slots"'),
   });
 });

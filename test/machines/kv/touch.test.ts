@@ -243,6 +243,10 @@ describe('a counter', () => {
     expect(store.apply(increment('n', { by: -1, max: 5 }), DEADLINE_LEVEL).incremented).toBe(false);
   });
 
+  it('refuses a withDeadline that is not true or false', () => {
+    expect(new Store().apply(increment('n', { withDeadline: 'yes' })).error.code).toBe('bad-command');
+  });
+
   it('refuses bounds that are swapped, but not equal ones', () => {
     expect(new Store().apply(increment('n', { min: 5, max: 0 })).error.message).toBe('"min" is above "max"');
     expect(new Store().apply(increment('n', { min: 1, max: 1 })).count).toBe(1);
