@@ -7,7 +7,8 @@ export const SINGLE_WIDTH_TEXT = /^[\x20-\x7e\u2500-\u25a0\u2800-\u28ff…★●
 
 /** A zero-width joiner and the pictograph after it are drawn into the previous cell, like a combining mark. */
 const CHARACTER = /\u200D\p{ExtPict}|./gsu;
-const COMBINING_MARK = /^(?:\p{M}|\u200D)/u;
+/** Not spacing marks, such as Devanagari's vowel signs, to which the C library gives a column. */
+const COMBINING_MARK = /^[\p{Mn}\p{Me}\u200D]/u;
 
 export function measureText(text: string): number {
   if (SINGLE_WIDTH_TEXT.test(text)) return text.length;
