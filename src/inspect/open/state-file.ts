@@ -1,10 +1,11 @@
 // Reads the state files (databases, snapshots, backups) of the "foreign" systems etcd, Consul, Nomad and Vault.
 
 import { existsSync } from 'node:fs';
-import { readdir } from 'node:fs/promises';
+import { readdir, readFile } from 'node:fs/promises';
 import { basename, dirname, join, resolve } from 'node:path';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
+import { tryParseJson } from '../../lib/json.ts';
 import { ETCD_SNAPSHOT_BYTES_MAX } from '../../lib/limits.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import {
@@ -50,7 +51,7 @@ export async function checkStateFile(
   quotedPath: string,
   onProgress?: OnProgress,
 ): Promise<StateFileCheck | undefined> {
-  const snapshotDirectory = findSnapshotDirectory(path);
+  const snapshotDirectory = await findSnapshotDirectory(path);
   if (snapshotDirectory !== undefined) return await checkSnapshotDirectory(snapshotDirectory);
   const head = await readHeaderOrEmpty(path);
   if (findCompression(head) === GZIP) return await checkBackup(path, quotedPath, onProgress);
@@ -110,14 +111,20 @@ function* isTreeIntact(): ReadSteps<boolean> {
   return isIntact;
 }
 
-/** Returns the snapshot of Consul or Nomad that `path` is, or whose `state.bin` or `meta.json` it is. */
-function findSnapshotDirectory(path: string): string | undefined {
+/** Returns the snapshot of Consul or Nomad that `path` is, or whose `state.bin` or `meta.json` it is. Errors: `unsupported`. */
+async function findSnapshotDirectory(path: string): Promise<string | undefined> {
   const directory = SNAPSHOT_FILES.includes(basename(path)) && existsSync(path) ? dirname(path) : path;
   const fileCount = SNAPSHOT_FILES.filter((name) => existsSync(join(directory, name))).length;
   const hasSnapshotName = parseSnapshotIndex(basename(resolve(directory))) !== undefined;
-  // An unpacked backup has the same two files, but its checksums are in a third.
-  const isUnpackedBackup = existsSync(join(directory, 'SHA256SUMS'));
-  return fileCount >= (hasSnapshotName ? 1 : 2) && !isUnpackedBackup ? directory : undefined;
+  // A backup may have been unpacked in a data directory.
+  const hasLog = ['raft', 'raft.db', 'server', 'wal'].some((name) => existsSync(join(path, name)));
+  if (fileCount < (hasSnapshotName ? 1 : 2) || hasLog) return undefined;
+  const meta = Object(tryParseJson(await readFile(join(directory, 'meta.json'), 'utf8').catch(() => '')));
+  // A backup has the same two files, but its checksums are in a third.
+  if (hasSnapshotName || meta.Size === undefined || meta.CRC !== undefined) return directory;
+  throw new RaftError('unsupported', `${directory} contains an unpacked backup of Consul, Nomad or Vault.`, {
+    suggestions: ['Pass the backup file itself, as `snapshot save` wrote it.'],
+  });
 }
 
 async function checkSnapshotDirectory(directory: string): Promise<StateFileCheck> {
@@ -193,7 +200,7 @@ export async function isStateFile(path: string): Promise<boolean> {
 }
 
 async function findStateLoader(path: string, needsValue: (key: string) => boolean, name = path, onlyKey?: string) {
-  const directory = findSnapshotDirectory(path);
+  const directory = await findSnapshotDirectory(path);
   if (directory !== undefined) return () => loadSnapshot('.', createServerFiles(directory), needsValue);
   const format = await detectStateFormat(path);
   if (format !== undefined)

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { toStateFileJson } from '../../../../src/cli/log/log-lines.ts';
@@ -131,3 +131,19 @@ it('a file of 8 GiB or more has its size in front of its header', () => {
   const pieces = [archive.subarray(0, 700), archive.subarray(700)].flatMap((part) => [...reader.feed(part)]);
   expect(pieces.map(({ name, bytes }) => `${name}: ${decodeUtf8(bytes)}`)).toEqual(['state.bin: contents']);
 });
+
+it.each([[['meta.json', 'state.bin']], [['meta.json', 'state.bin', 'SHA256SUMS']]])(
+  'calls %j an unpacked backup, and not damaged',
+  async (names) => {
+    await using dir = await TempDir.make();
+    const files = [...new TarReader().feed(gunzipSync(readFileSync(join(BACKUPS, 'consul.snap'))))];
+    const paths = await Promise.all(
+      files.filter(({ name }) => names.includes(name)).map(({ name, bytes }) => dir.write(name, bytes)),
+    );
+    const directory = dirname(paths[0] ?? '');
+    for (const path of [directory, join(directory, 'state.bin')])
+      await expect(checkStateFile(path, 'FILE')).rejects.toThrow('contains an unpacked backup');
+    await dir.write('raft.db', new Uint8Array());
+    expect(await checkStateFile(directory, 'FILE')).toBeUndefined();
+  },
+);
