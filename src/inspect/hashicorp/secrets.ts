@@ -1,7 +1,7 @@
 import { concatBytes, decodeUtf8 } from '../../lib/bytes.ts';
 import { decodeMsgpack, isMsgpackMap, type MsgpackValue, measureMsgpack } from '../../logfmt/containers/msgpack.ts';
 import { createMaskedEntry, type EntryContent, SECRET_MASK } from '../model/foreign-entry.ts';
-import { isSecretValue, toUserChosenName } from '../model/secret-values.ts';
+import { findOption, isSecretValue, toUserChosenName } from '../model/secret-values.ts';
 import { isProtobufCommand } from './consul/describe-command.ts';
 import { COMMAND_LOG_TYPE, decodeHashicorpPayload } from './describe-entry.ts';
 
@@ -69,7 +69,8 @@ function findSecrets(value: MsgpackValue, path = '', name = ''): readonly Uint8A
       ),
     );
   }
-  return Array.isArray(value) ? value.flatMap((child) => findSecrets(child, path, name)) : [];
+  if (!Array.isArray(value)) return [];
+  return value.flatMap((child, i) => findSecrets(child, path, `${findOption(value[i - 1])}${name}`));
 }
 
 /** Whether a byte string is itself MessagePack with secrets in it, as in some of Consul's config entries. */

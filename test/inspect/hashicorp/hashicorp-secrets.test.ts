@@ -49,3 +49,26 @@ it.each([
 ])('%s = %j', (name, value, isSecret) => {
   expect(isSecretValue(encodeUtf8(value), '.DirEnt.Value', name)).toBe(isSecret);
 });
+
+/** Encodes short strings, lists and maps in MessagePack. */
+function encodeMsgpack(value: string | object): Uint8Array {
+  if (typeof value === 'string') return Buffer.concat([Buffer.of(0xd9, value.length), encodeUtf8(value)]);
+  const [type, items] = Array.isArray(value) ? [0x90, value] : [0x80, Object.entries(value).flat()];
+  return Buffer.concat([Buffer.of(type + Object.keys(value).length), ...items.map(encodeMsgpack)]);
+}
+
+it.each([
+  [{ Job: { SidecarTask: { Config: { args: ['hunter2'] } } } }, true],
+  [{ Job: { SidecarTask: { Config: { image: 'hunter2' } } } }, false],
+  [{ Job: { Tasks: [{ Actions: [{ Args: ['-p', 'hunter2'] }] }] } }, true],
+  [{ Job: { Artifacts: [{ GetterSource: 'git::ssh://host/repo?sshkey=hunter2' }] } }, true],
+  [{ Service: { Meta: { ApiKey: 'hunter2' } } }, true],
+  [{ Service: { Meta: { TOKEN_ID: 'hunter2' } } }, true],
+  [{ Check: { ScriptArgs: ['check', '--password', 'hunter2'] } }, true],
+  [{ Root: { SigningKeyID: 'hunter2' } }, false],
+])('masks %j: %s', (fields, isMasked) => {
+  const data = Buffer.concat([Buffer.of(0), encodeMsgpack(fields)]);
+  const log = { index: 1n, term: 1n, type: 0, data, extensions: EMPTY_BYTES, timeMs: undefined };
+  const { command } = maskHashicorpSecrets(new ChunkAssembler().toLogEntry(log, { offset: 0, recordBytes: 1 }));
+  expect(decodeUtf8(command).includes('hunter2')).toBe(!isMasked);
+});

@@ -6,17 +6,30 @@ import { isObjectOrArray } from '../../../lib/json.ts';
 import { ProtoMessage } from '../../../logfmt/containers/protobuf.ts';
 import { replaceProtoFields } from '../../../logfmt/replace-fields.ts';
 import { SECRET_MASK } from '../../model/foreign-entry.ts';
-import { isSecretValue, toUserChosenName } from '../../model/secret-values.ts';
+import { findOption, hasEvidentSecret, isSecretValue, toUserChosenName } from '../../model/secret-values.ts';
 import { CBOR_PREFIX, decodeEnvelope, decodeStoredObject, PROTOBUF_PREFIX } from './decode-object.ts';
 import { formatExactJson, parseShallowJson } from './exact-json.ts';
-import { getFields } from './field-table.ts';
+import { type Field, getFields } from './field-table.ts';
 import { Envelope, MapEntry } from './messages.ts';
 
-/** Matches fields such as `secretName`, which only refer to a secret. */
-const REFERENCE_PATTERN = /[a-z](?:Name|Namespace|Ref)$/;
+/** Matches fields such as `secretName`, and the parameters of volume drivers, that only refer to a secret. */
+const REFERENCE_PATTERN =
+  /[a-z](?:Name|Namespace|Ref)$|^csi\.storage\.k8s\.io\/.*-name(?:space)?$|^secretProviderClass$/;
 
-/** The fields of built-in kinds that hold users' own text. Others, such as an Event's message, only mention secrets. */
-const USER_TEXT_FIELDS = new Set(['annotations', 'data', 'binaryData', 'value', 'args', 'command']);
+/** Every string of a built-in kind is examined. These often mention secrets, so only an evident one masks them. */
+const EXCEPTION_PATTERN = new RegExp(
+  [
+    // Names of objects, users, images and volumes.
+    '^(?:name|names|username|groups|image|imageID|reference|volumeHandle|volumesInUse)$|(?:Names?|Ref)$',
+    // Labels and selectors.
+    '^(?:labels|matchLabels|selector|nodeSelector)$',
+    // Sentences, CEL expressions and certificates.
+    '^(?:message|note|description|caBundle|trustBundle|certificate|certificateChain|request)$|[eE]xpression$',
+  ].join('|'),
+);
+
+/** Matches the fields that the enclosing field names, as in `password: {value: …}`. */
+const VALUE_FIELD_PATTERN = /^(?:value|data|inline|literal|plain(?:text)?|raw)$/i;
 
 /** Returns a value in the same encoding, with `(masked)` in place of each credential. */
 export function maskKubernetesObject(value: Uint8Array): Uint8Array {
@@ -50,36 +63,31 @@ function maskStruct(struct: Uint8Array, structType: string): Uint8Array {
     // Without a schema, as for a Route of OpenShift, a suspicious word anywhere masks the whole field.
     if (field === undefined) return isCredential(value, decodeUtf8(value)) ? SECRET_MASK : value;
     if (field.name === 'managedFields') return value;
-    const { name, shape, type } = field;
+    const { name, shape } = field;
     const preceding = previous;
     previous = value;
-    if (shape !== 'map' && type.includes('.')) return maskStruct(value, type);
-    // A ControllerRevision has a pod template as JSON.
-    if (type === 'json') return replaceProtoFields(value, (_, raw) => maskJsonText(raw) ?? raw);
-    if (!USER_TEXT_FIELDS.has(name)) return value;
-    if (shape === 'map') return maskMapEntry(value, name);
-    // The `name` of a variable or of an HTTP header is the field before its `value`.
-    const isNamed = name === 'value' && fields.get(number - 1)?.name === 'name';
-    return isCredential(value, isNamed ? decodeUtf8(preceding) : findOption(decodeUtf8(preceding)))
-      ? SECRET_MASK
-      : value;
+    if (shape !== 'map') {
+      // The `name` of a variable or of an HTTP header is the field before its `value`.
+      const isNamed = name === 'value' && fields.get(number - 1)?.name === 'name';
+      return maskField(value, field, isNamed ? decodeUtf8(preceding) : shape === 'list' ? findOption(preceding) : '');
+    }
+    const key = ProtoMessage.decode(value)?.getString(MapEntry.key) ?? '';
+    return replaceProtoFields(value, (part, bytes) => (part === MapEntry.value ? maskField(bytes, field, key) : bytes));
   });
 }
 
-/** Returns an argument if it is an option, such as `--password`, whose value can be the next argument. */
-function findOption(argument: unknown): string {
-  return typeof argument === 'string' && /^-[\w.-]+$/.test(argument) ? argument : '';
-}
-
-/** Masks the value of a map's entry, which its key names. */
-function maskMapEntry(entry: Uint8Array, mapName: string): Uint8Array {
-  const key = ProtoMessage.decode(entry)?.getString(MapEntry.key) ?? '';
-  return replaceProtoFields(entry, (number, value) =>
-    number === MapEntry.value ? maskText(value, key, mapName) : value,
-  );
+/** `givenName` is what a user has called the value: the key in a map, a variable or an option. */
+function maskField(value: Uint8Array, { name, type }: Field, givenName: string): Uint8Array {
+  if (type.includes('.') || type === 'strings') return maskStruct(value, type);
+  // A ControllerRevision has a pod template as JSON.
+  if (type === 'json') return replaceProtoFields(value, (_, raw) => maskJsonText(raw) ?? raw);
+  if (value.length === 0 || (type !== 'string' && type !== 'bytes')) return value;
+  if (EXCEPTION_PATTERN.test(name)) return hasEvidentSecret(value) ? SECRET_MASK : value;
+  return maskText(value, givenName, name);
 }
 
 function maskText(text: Uint8Array, name: string, parentName: string): Uint8Array {
+  if (parentName === 'labels' || parentName === 'matchLabels') return hasEvidentSecret(text) ? SECRET_MASK : text;
   // This annotation repeats the whole object.
   const isManifest = parentName === 'annotations' && name.endsWith('/last-applied-configuration');
   return (isManifest ? maskJsonText(text) : undefined) ?? (isCredential(text, name) ? SECRET_MASK : text);
@@ -96,16 +104,24 @@ function maskEncodedJson(encoded: Uint8Array, json: unknown): Uint8Array {
   return masked === json ? encoded : encodeUtf8(formatExactJson(masked));
 }
 
-function maskJson(json: unknown, name: string, parentName: string): unknown {
+function maskJson(json: unknown, name: string, parentName: string, isSecret = false): unknown {
   if (typeof json === 'string') {
     const text = encodeUtf8(json);
-    const masked = maskText(text, name, parentName);
+    const masked = isSecret && json !== '' ? SECRET_MASK : maskText(text, name, parentName);
     return masked === text ? json : decodeUtf8(masked);
   }
-  if (!isObjectOrArray(json) || name === 'managedFields' || name === 'labels' || name === 'matchLabels') return json;
+  if (!isObjectOrArray(json) || name === 'managedFields') return json;
   const entries = Object.entries(json).map(([key, child], i) => {
-    if (Array.isArray(json)) return [key, maskJson(child, findOption(json[i - 1]) || name, parentName)] as const;
-    return [key, maskJson(child, key === 'value' && typeof json.name === 'string' ? json.name : key, name)] as const;
+    if (Array.isArray(json))
+      return [key, maskJson(child, findOption(json[i - 1]) || name, parentName, isSecret)] as const;
+    const isSecretChild =
+      (json.kind === 'Secret' && (key === 'data' || key === 'stringData')) ||
+      (typeof child === 'string' && VALUE_FIELD_PATTERN.test(key) && isCredential(encodeUtf8(child), name));
+    const givenName = key === 'value' ? (json.name ?? json.key) : key;
+    return [
+      key,
+      maskJson(child, typeof givenName === 'string' ? givenName : key, name, isSecret || isSecretChild),
+    ] as const;
   });
   if (entries.every(([key, child]) => child === json[key])) return json;
   return Array.isArray(json) ? entries.map(([, child]) => child) : Object.fromEntries(entries);
