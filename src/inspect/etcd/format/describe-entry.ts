@@ -135,6 +135,10 @@ export function parseMemberAttributes(json: string): Omit<ForeignMember, 'id'> {
 /** Matches `/0/members/ID/attributes` and `/0/members/ID/raftAttributes`. */
 const MEMBER_PATH_PATTERN = /^\/0\/members\/([0-9a-f]+)\/(?:raftA|a)ttributes$/;
 
+export function isV2Request(message: ProtoMessage): boolean {
+  return /^[A-Z]+$/.test(message.getString(V2Request.method)) && message.getString(V2Request.path).startsWith('/');
+}
+
 /** etcdserverpb.Request: the v2 API, which etcd 3.4 uses for its own records. */
 function summarizeV2Request(request: ProtoMessage): RequestSummary {
   const path = request.getString(V2Request.path);
@@ -196,8 +200,7 @@ export function hasKnownRequestType(request: ProtoMessage): boolean {
 }
 
 function summarizeRequest(message: ProtoMessage): RequestSummary | undefined {
-  if (/^[A-Z]+$/.test(message.getString(V2Request.method)) && message.getString(V2Request.path).startsWith('/'))
-    return summarizeV2Request(message);
+  if (isV2Request(message)) return summarizeV2Request(message);
   const put = message.getMessage(RaftRequest.put);
   if (put !== undefined) return summarizePut(put);
   const deleteRange = message.getMessage(RaftRequest.deleteRange);

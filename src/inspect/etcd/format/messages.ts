@@ -16,7 +16,7 @@ export const ConfChangeSingle = { type: 1, nodeId: 2 } as const;
 
 // etcdserverpb
 export const WalMetadata = { nodeId: 1, clusterId: 2 } as const;
-export const V2Request = { id: 1, method: 2, path: 3, value: 4 } as const;
+export const V2Request = { id: 1, method: 2, path: 3, value: 4, previousValue: 6 } as const;
 /** InternalRaftRequest: a header and one request, of any type that etcd 3.4 to 3.7 can apply. */
 export const RaftRequest = {
   id: 1,

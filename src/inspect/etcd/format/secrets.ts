@@ -6,8 +6,17 @@ import { isSecretKeyValue } from '../../model/secret-values.ts';
 import { CBOR_PREFIX, ENCRYPTED_PREFIX } from '../kubernetes/decode-object.ts';
 import { findKubernetesKind } from '../kubernetes/describe-object.ts';
 import { maskKubernetesObject } from '../kubernetes/mask-object.ts';
-import { decodeEtcdPayload, ENTRY_NORMAL } from './describe-entry.ts';
-import { AuthRequest, PutRequest, RaftRequest, RequestOp, TxnCompare, TxnRequest, UserAddRequest } from './messages.ts';
+import { decodeEtcdPayload, ENTRY_NORMAL, isV2Request } from './describe-entry.ts';
+import {
+  AuthRequest,
+  PutRequest,
+  RaftRequest,
+  RequestOp,
+  TxnCompare,
+  TxnRequest,
+  UserAddRequest,
+  V2Request,
+} from './messages.ts';
 
 const SECRET_KEY_PATTERN = /^\/(registry|kubernetes\.io)\/secrets\//;
 
@@ -15,8 +24,18 @@ const SECRET_KEY_PATTERN = /^\/(registry|kubernetes\.io)\/secrets\//;
 export function maskEtcdSecrets<Entry extends EntryContent>(entry: Entry): Entry {
   // Only client requests can contain secrets.
   if (entry.foreign?.payload.shownKind !== 'command') return entry;
-  const maskedCommand = replaceProtoFields(entry.command, maskRequestField);
+  const maskedCommand = maskV2Request(entry.command) ?? replaceProtoFields(entry.command, maskRequestField);
   return createMaskedEntry(entry, maskedCommand, () => decodeEtcdPayload(ENTRY_NORMAL, maskedCommand));
+}
+
+/** Returns undefined for a request of the v3 API. */
+function maskV2Request(command: Uint8Array): Uint8Array | undefined {
+  const request = ProtoMessage.decode(command);
+  if (request === undefined || !isV2Request(request)) return undefined;
+  // etcd keeps its members and its version under `/0`.
+  if (request.getString(V2Request.path).startsWith('/0/')) return command;
+  const masked = maskSecretValue(command, { key: V2Request.path, value: V2Request.value });
+  return maskSecretValue(masked, { key: V2Request.path, value: V2Request.previousValue });
 }
 
 /** Masks one field of an etcdserverpb.InternalRaftRequest. */
