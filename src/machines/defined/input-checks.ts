@@ -55,13 +55,21 @@ function validate(name: string, input: unknown, schema: InputSchema): unknown {
   return 'value' in Object(result) ? result.value : input;
 }
 
+type Key = string | number;
+
 /** A copy with another prototype, or with a key for a missing optional field, counts as equal. */
-function findChangedPath(input: unknown, output: unknown): readonly string[] | undefined {
+function findChangedPath(input: unknown, output: unknown): readonly Key[] | undefined {
+  if (Object.is(input, output)) return undefined;
   if (isBytes(input) && isBytes(output)) return areBytesEqual(input, output) ? undefined : [];
   if (!hasFields(input) || !hasFields(output) || Array.isArray(input) !== Array.isArray(output))
     return isDeepStrictEqual(input, output) ? undefined : [];
-  const read = (object: object, key: string) => (Object.hasOwn(object, key) ? Reflect.get(object, key) : undefined);
-  for (const key of new Set([...Object.keys(input), ...Object.keys(output)])) {
+  const read = (object: object, key: Key) => (Object.hasOwn(object, key) ? Reflect.get(object, key) : undefined);
+  // Listing the keys of a long array would turn each position into a string.
+  const keys =
+    Array.isArray(input) && Array.isArray(output)
+      ? (input.length < output.length ? output : input).keys()
+      : new Set([...Object.keys(input), ...Object.keys(output)]);
+  for (const key of keys) {
     const path = findChangedPath(read(input, key), read(output, key));
     if (path !== undefined) return [key, ...path];
   }

@@ -16,6 +16,7 @@ const COMMAND = encodeUtf8('m.add {"name":" ann","roles":[{"admin":true}]}');
 it.each<[string, Parameters<typeof start>[0]]>([
   ['"roles.0.admin"', (input) => ({ ...input, roles: [{}] })],
   ['"roles.0"', (input) => ({ ...input, roles: [] })],
+  ['"roles.1"', (input) => ({ ...input, roles: [{ admin: true }, 0] })],
   ['"roles"', (input) => ({ ...input, roles: { 0: { admin: true } } })],
   ['"credit"', (input) => ({ ...input, credit: 0 })],
   ['"name"', (input) => Object.assign(input, { name: 'ann' })],
@@ -29,6 +30,12 @@ it('refuses every call to an asynchronous schema, whose verdict would come too l
   const schemas = { add: { '~standard': { validate: () => Promise.reject(new Error('invalid')) } } };
   const machine = toDefinedType({ name: 'm', state: () => ({}), schemas, commands: { add: () => 'done' } }).create();
   expect(() => (machine as DefinedMachine).correctCommand(COMMAND)).toThrow('its schema is asynchronous');
+});
+
+it('compares an array by position, because listing its keys is slow', () => {
+  const ownKeys = () => expect.unreachable();
+  const machine = start((input) => ({ ...input, roles: new Proxy([{ admin: true }], { ownKeys }) }));
+  expect(() => machine.correctCommand(COMMAND)).not.toThrow();
 });
 
 it('accepts a copy of the input', () => {
