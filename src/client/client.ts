@@ -2,7 +2,7 @@
 
 import { createUsageError } from '../lib/errors.ts';
 import { parseBaseUrls, requireHttps } from '../lib/node-url.ts';
-import { checkOptions } from '../lib/sys/known-options.ts';
+import { checkOptions, copyOptions } from '../lib/sys/known-options.ts';
 import { Credentials } from '../net/tls/credentials.ts';
 import { resolvePemPath } from '../net/tls/pem.ts';
 import type { ClientOptions, RaftClient } from './client-types.ts';
@@ -22,6 +22,7 @@ import { UndiciConnections } from './transport/undici-connections.ts';
  * ```
  */
 export function createClient(options: ClientOptions): RaftClient {
+  options = copyOptions(options, OPTION_NAMES.client);
   checkOptions('createClient', options, OPTION_NAMES.client, "Write createClient({ servers: 'http://HOST:PORT' }).");
   if (options?.credentials != null && typeof options.credentials.agent !== 'function')
     throw createUsageError(

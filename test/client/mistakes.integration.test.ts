@@ -57,6 +57,28 @@ it('each call of a client refuses an unknown option, and sends nothing', async (
   expect([...(await client.list()).keys()]).toEqual(['first']);
 });
 
+it('options may be an instance of a class, and none of them is dropped', async () => {
+  class NodeSettings {
+    readonly #directory = temporaryDirectory();
+    listen = '127.0.0.1:0';
+    get dataDir() {
+      return this.#directory;
+    }
+    describe() {}
+  }
+  class Expiry {
+    ttlMs = 600_000;
+  }
+  await using node = await startNode(new NodeSettings());
+  using client = createClient(Object.create({ servers: node.url, timeoutMs: 60_000 }));
+
+  await client.put('a', '1', new Expiry());
+  expect(await client.getItem('a')).toHaveProperty('expiresAtMs');
+  await expectRefusal(() => client.get('a', Object(new Expiry())), '^get has no option "ttlMs"');
+  await expectRefusal(() => client.put('a', '2', Object.create(new Expiry())), 'inherited option.*{ ttlMs }');
+  await expectRefusal(() => createClient(Object.create({ servers: node.url, ...GUESS })), 'no option "ttl"');
+});
+
 it('a defined machine and a server refuse an unknown option, and a second input', async () => {
   await using node = await startNode({ machine: queue, dataDir: temporaryDirectory(), listen: '127.0.0.1:0' });
   using client = connect(queue, { servers: node.url });
