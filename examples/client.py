@@ -90,17 +90,20 @@ class Raft:
 
 def read_prefix(raft, prefix):
     """Returns the items under a prefix, by key, and the index at which the store had exactly these."""
-    while True:
+    for _ in range(2):  # The second attempt gets past a burst of writes.
         page = raft.call("/kv/?" + urlencode({"prefix": prefix}))
-        items, after, more = {}, None, page["next"] is not None
-        while page.get("changed", []) is not None:  # None: this node cannot correct the earlier pages.
+        items, after, more, stalled = {}, None, page["next"] is not None, 0
+        while stalled < 10 and page.get("changed", []) is not None:  # None: this node cannot correct the earlier pages.
             update(items, page.get("changed", []) + page["items"])
             if not more:
                 return items, page["index"]
             after = page["items"][-1]["key"] if page["items"] else after
             page = raft.query(op="list", prefix=prefix, after=after, since=page["index"])
             more = page["more"]
+            stalled = stalled + 1 if more and not page["items"] else 0
         time.sleep(0.2)
+    advice = 'To read each page from its own state, send the query "list" without "since".'
+    raise Refused({"code": "compacted", "message": f"The keys change faster than they can be read. {advice}"})
 
 
 def update(items, changes):
@@ -113,8 +116,15 @@ def update(items, changes):
 
 def follow(raft, prefix):
     """Yields the items under a prefix, by key: at first, and after each change or transaction."""
+    items = None
     while True:
-        items, index = read_prefix(raft, prefix)
+        try:
+            items, index = read_prefix(raft, prefix)
+        except Refused as error:
+            if error.code != "compacted" or items is None:
+                raise
+            print(f"Retrying {prefix}: {error}", file=sys.stderr)
+            continue
         yield items
         for changes in watch(raft, prefix, index):
             update(items, changes)

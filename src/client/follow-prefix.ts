@@ -17,7 +17,8 @@ import type { WatchNotice } from './watch.ts';
  * `onNotice` gets `watching` once `onUpdate` has had a current map, and `waiting` when the map may be out of date.
  * It lists after the first notice of `watchBatches`, so a fake client must call `onNotice`.
  *
- * Errors: that of `onUpdate`, `not-permitted`, and `configuration` if another cluster answers.
+ * Errors: that of `onUpdate`, `not-permitted`, `configuration` if another cluster answers, and `compacted` if the keys
+ * change too fast for the first listing.
  */
 export async function followPrefix(
   client: RaftClient | Store,
@@ -50,6 +51,7 @@ async function* trackPrefix(
   notify?: (notice: WatchNotice) => void,
 ) {
   const values = new Map<string, string>();
+  let hasValues = false;
   let reportedType: WatchNotice['type'] | undefined;
   const report = (notice: WatchNotice): void => {
     if (notice.type !== reportedType) notify?.(notice);
@@ -75,7 +77,7 @@ async function* trackPrefix(
       values.clear();
       for (const [key, value] of listing.values) values.set(key, value);
       yield values;
-      isListed = true;
+      [isListed, hasValues] = [true, true];
       if (lastNotice !== undefined) report(lastNotice);
       for (let taken = await changes.take(); !stop.signal.aborted; taken = await changes.take()) {
         const newChanges = taken.filter(({ index }) => index > listing.index);
@@ -88,7 +90,8 @@ async function* trackPrefix(
       return;
     } catch (error) {
       if (stop.signal.aborted) return;
-      if (!canWatchAgain(error)) throw error;
+      // A program that has a map can outlast the writers. One that waits for its first might never start.
+      if (!canWatchAgain(error) || (error.code === 'compacted' && !hasValues)) throw error;
       report({ type: 'waiting', reason: error });
     } finally {
       stop.abort();

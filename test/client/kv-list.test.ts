@@ -110,6 +110,30 @@ it.each([
   ).toBe(outcome);
 });
 
+const LARGE_VALUE = 'x'.repeat(400_000);
+
+it('a list fails if it never catches up, and the way that it names works', async () => {
+  const store = createStore(() => {
+    for (let i = 0; i < 4; i++) store.apply(`put a${i} ${LARGE_VALUE}`);
+    if (store.getQueryCount() > 25) throw new Error('The list does not end.');
+  });
+
+  await expect(readItems(store, { prefix: '' })).rejects.toMatchObject({
+    code: 'compacted',
+    suggestions: [expect.stringContaining('{ atomic: false }')],
+  });
+  expect((await readItems(store, { prefix: '', atomic: false })).items).toHaveLength(2_504);
+});
+
+it('a list outlasts bursts that each take more than ten pages', async () => {
+  const store = createStore((count) => {
+    if (count === 1 || count === 15) for (let i = 0; i < 38; i++) store.apply(`put a${i} ${LARGE_VALUE}`);
+  });
+
+  expect((await readItems(store, { prefix: '' })).items).toHaveLength(2_538);
+  expect(store.getQueryCount()).toBeGreaterThan(25);
+});
+
 it('a page from a node that is behind is read again', async () => {
   const [ahead, behind] = [createStore(() => {}), createStore(() => {})];
   ahead.apply('put k/4000 1');

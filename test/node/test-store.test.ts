@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
-import { followPrefix, testStore, whileElected, withLock } from '../../src/index.ts';
+import { followPrefix, RaftError, testStore, whileElected, withLock } from '../../src/index.ts';
 import { eventually } from '../support/eventually.ts';
 
 function openStore() {
@@ -85,4 +85,11 @@ it('followPrefix skips what its listing has, and merges the changes that wait fo
   store.close();
   await following;
   expect(seen).toEqual(['2', '3', '8']);
+});
+
+it('followPrefix fails if the keys change too fast for its first listing', async () => {
+  const store = openStore();
+  const error = new RaftError('compacted', 'The keys change too fast.');
+  const outrun = Object.assign(store, { listAtIndex: () => Promise.reject(error) });
+  await expect(followPrefix(outrun, '', () => {})).rejects.toBe(error);
 });

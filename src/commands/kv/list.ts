@@ -3,12 +3,14 @@ import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withReader } from '../../cli/cluster/find-cluster.ts';
 import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, requestFlags } from '../../cli/flags/flags.ts';
+import { ProgressBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { createLineBreakWarner } from '../../cli/kv/line-breaks.ts';
 import { spillKeys, spillPages } from '../../cli/kv/spill-pages.ts';
-import { readKvListing } from '../../client/kv-list.ts';
-import { createUsageError } from '../../lib/errors.ts';
+import { type KvPage, readKvListing } from '../../client/kv-list.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import type { KvListItem } from '../../machines/kv/protocol.ts';
 
 export class KvList extends BaseCommand {
@@ -16,7 +18,7 @@ export class KvList extends BaseCommand {
 
   static override description =
     prose`Prints each key, a tab and its value, which can have several lines. The list is one state of the store, even if
-it is written to meanwhile.`;
+it is written to meanwhile. The exit code is 3 if the keys change too fast for that.`;
 
   static override examples = [
     '<%= config.bin %> <%= command.id %>',
@@ -32,6 +34,7 @@ it is written to meanwhile.`;
     expiry: Flags.boolean({ description: 'Print after each key when it expires: a UTC time, "lease" or "never".' }),
     limit: countFlag({ description: 'List at most this many keys.' }),
     stale: Flags.boolean({ description: 'Read from any node. The values may be stale.' }),
+    'no-atomic': Flags.boolean({ description: 'Read each page from its own state, for keys that change too fast.' }),
     ...requestFlags,
   };
 
@@ -43,8 +46,12 @@ it is written to meanwhile.`;
     const consistency = flags.stale ? 'stale' : 'linearizable';
     const advice = `For one line per key, use ${flags.keys ? '' : '--keys or '}--json.`;
     const warnOfLineBreak = createLineBreakWarner(this.jsonEnabled(), advice);
+    const request = { prefix, limit: flags.limit, consistency, atomic: !flags['no-atomic'] } as const;
+    const spill = flags.keys ? spillKeys : spillPages;
     const { pages } = await withReader(flags, (client) =>
-      readKvListing(client, { prefix, limit: flags.limit, consistency }, flags.keys ? spillKeys : spillPages),
+      readKvListing(client, request, (pages) => spill(showProgress(pages))).catch((error) =>
+        this.#suggestNoAtomic(error),
+      ),
     );
     for await (const page of pages)
       for (const item of page) {
@@ -54,6 +61,28 @@ it is written to meanwhile.`;
         await this.writeResult(json, () => fields.map((text) => escapeLineIfTty(text)).join('\t'));
         warnOfLineBreak(key, fields);
       }
+  }
+
+  #suggestNoAtomic(error: unknown): never {
+    if (!(error instanceof RaftError) || error.code !== 'compacted') throw error;
+    const suggestion = 'To read each page from its own state, add --no-atomic.';
+    // The JSON error goes into the export, where nobody would see it.
+    if (this.jsonEnabled() && !process.stdout.isTTY) this.noteText(`${error.message} ${suggestion}`);
+    throw new RaftError(error.code, error.message, { suggestions: [suggestion] });
+  }
+}
+
+async function* showProgress(pages: AsyncIterable<KvPage>): AsyncGenerator<KvPage, void> {
+  const bar = new ProgressBar('Read', (_, { done }) => pluralize(done, 'key'));
+  let done = 0;
+  try {
+    for await (const page of pages) {
+      done += page.length;
+      bar.draw({ done, total: undefined });
+      yield page;
+    }
+  } finally {
+    bar.clear();
   }
 }
 
