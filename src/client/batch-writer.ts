@@ -31,7 +31,7 @@ const BURSTS_MAX = 3;
 const FULL_STORE_TEXT = 'The store is now full, and refuses the puts and locks of all clients.';
 
 interface BatchOptions {
-  readonly verb: 'Deleted' | 'Imported';
+  readonly verb: 'Deleted' | 'Imported' | 'Restored';
   /** How to finish after a failure. */
   readonly suggestion: string;
   readonly ifAbsent?: boolean;

@@ -45,12 +45,12 @@ export function parseAmount(text: string): number {
 }
 
 /** Says which keys an import or a restore has left out, and why. Empty without keys. */
-export function describeSkippedKeys(keys: readonly string[], reason: 'lease' | 'expired'): readonly string[] {
+export function describeSkippedKeys(keys: readonly string[], reason: 'lease' | 'TTL' | 'expired'): readonly string[] {
   if (keys.length === 0) return [];
   const names = keys.slice(0, NAMED_KEYS_MAX).map((key) => escapeControlCharacters(JSON.stringify(key)));
   if (keys.length > NAMED_KEYS_MAX) names.push(`${keys.length - NAMED_KEYS_MAX} more`);
   const kind =
-    reason === 'lease' ? `${pluralize(keys.length, 'key')} with a lease` : pluralize(keys.length, 'expired key');
+    reason === 'expired' ? pluralize(keys.length, 'expired key') : `${pluralize(keys.length, 'key')} with a ${reason}`;
   return [`Skipped ${kind}: ${joinWithAnd(names)}.`];
 }
 

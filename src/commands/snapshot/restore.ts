@@ -14,6 +14,7 @@ import { findCluster } from '../../cli/cluster/find-cluster.ts';
 import { destinationDirectoryFlag, serverFlags, timeoutFlags } from '../../cli/flags/flags.ts';
 import { createMachineFlag, getMachineFlagValue } from '../../cli/flags/machine-flag.ts';
 import { paragraph, warning } from '../../cli/io/paragraph.ts';
+import { BulkWrite } from '../../cli/kv/bulk-write.ts';
 import { describeSkippedKeys } from '../../cli/kv/kv.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { parsePeers } from '../../client/addresses.ts';
@@ -31,6 +32,7 @@ import {
   compareKeys,
   fetchLiveState,
   type KeyComparison,
+  listLaterPuts,
   sendRestoreTransaction,
 } from '../../operate/backup/restore-keys.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
@@ -47,7 +49,8 @@ export class SnapshotRestore extends BaseCommand {
 host, start the nodes, and restart the clients. For a local cluster, use raft cluster up --restore.
 
 With --prefix and --to, shows how the matching keys differ, and rolls them back in one transaction. This deletes keys
-that were created later. The exit code is 3 if an affected key changes during the restore. --prefix "" needs --yes, and so
+that were created later. Live keys with a TTL are skipped, unless they are permanent in the backup. Deleted ones come back
+after the transaction. The exit code is 3 if an affected permanent key changes meanwhile. --prefix "" needs --yes, and so
 does a backup from another cluster or from before a recovery.`;
 
   static override usage = [
@@ -84,6 +87,7 @@ does a backup from another cluster or from before a recovery.`;
       description: 'The running cluster: its directory, or node addresses.',
       helpValue: 'CLUSTER',
     }),
+    'include-expiring': Flags.boolean({ description: 'Also roll back live keys with a TTL.', dependsOn: ['to'] }),
     'dry-run': Flags.boolean({ description: 'Show the differences without changing anything.', dependsOn: ['to'] }),
     yes: Flags.boolean({ description: 'Allow an empty prefix, or a backup from another cluster.', dependsOn: ['to'] }),
     tls: serverFlags.tls,
@@ -108,7 +112,7 @@ does a backup from another cluster or from before a recovery.`;
     });
     const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
     const liveSnapshot = await fetchLiveState(targetCluster, timeoutMs);
-    const comparison = compareKeys(snapshot, liveSnapshot, prefix);
+    const comparison = compareKeys(snapshot, liveSnapshot, prefix, { includesExpiring: flags['include-expiring'] });
     const { servers, credentials, choice } = targetCluster;
     // Pin the cluster id: the transaction's conditions are log indexes, which are valid only in this cluster.
     using client = createLightClient(
@@ -124,37 +128,51 @@ does a backup from another cluster or from before a recovery.`;
     comparison: KeyComparison,
     { prefix, yes, 'dry-run': isDryRun }: Readonly<{ prefix: string | undefined; yes: boolean; 'dry-run': boolean }>,
   ): Promise<void> {
-    const { changes, leasedKeys, expiredKeys, hasMatchingKeys } = comparison;
+    const { changes, leasedKeys, expiredKeys, expiringKeys, hasMatchingKeys } = comparison;
     this.continueWithoutOutput();
     for (const change of changes) this.print(formatKeyDifference(change));
     for (const line of [...describeSkippedKeys(leasedKeys, 'lease'), ...describeSkippedKeys(expiredKeys, 'expired')])
       this.print(line);
-    const transaction = buildRestoreTransaction(changes);
+    for (const line of describeSkippedKeys(expiringKeys, 'TTL'))
+      this.print(`${line} To roll back such keys too, add --include-expiring.`);
+    const [transaction, laterPuts] = [buildRestoreTransaction(changes), listLaterPuts(changes)];
     const risk = yes || changes.length === 0 ? undefined : describeMassRestore(comparison, prefix === '');
     if (risk !== undefined && !isDryRun) throw createUsageError(`${risk} Nothing was changed.`, [ADD_YES]);
     this.note(risk && [warning(risk), ADD_YES]);
-    const writeResult =
-      isDryRun || changes.length === 0
-        ? undefined
-        : await this.sendWithInterruptNotice(() => sendRestoreTransaction(client, transaction));
+    const write = new BulkWrite('Restored', { ifAbsent: true });
+    if (!isDryRun && transaction.changes.length > 0) {
+      write.index = (await this.sendWithInterruptNotice(() => sendRestoreTransaction(client, transaction))).index;
+      // If a later step fails, its error counts these keys too.
+      write.count = transaction.changes.length;
+    }
+    if (!isDryRun && laterPuts.length > 0)
+      await this.sendWithInterruptNotice(
+        () => write.sendPuts(client, laterPuts, changes.length),
+        write.describeInterruption,
+      );
+    if (write.existingCount > 0) this.print(`Kept ${pluralize(write.existingCount, 'key')} that came back meanwhile.`);
+    const count = changes.length - write.existingCount;
     const position = formatSnapshotPosition(snapshot);
-    const restoreDescription = `${pluralize(changes.length, 'key')} to the state after ${position}`;
+    const restoreDescription = `${pluralize(count, 'key')} to the state after ${position}`;
     this.printResult(
       {
         index: snapshot.info.index,
         changes,
         leased: leasedKeys,
         expired: expiredKeys,
-        writtenAt: writeResult?.index ?? null,
+        expiring: expiringKeys,
+        existing: write.existingCount,
+        writtenAt: write.index,
       },
       () => {
         if (!hasMatchingKeys) return paragraph(`There are no keys with this prefix, either now or after ${position}.`);
-        if (changes.length === 0)
-          return paragraph(`No key with this prefix needs to change to match the state after ${position}.`);
+        const other = expiringKeys.length + changes.length === 0 ? '' : 'other ';
+        if (count === 0)
+          return paragraph(`No ${other}key with this prefix needs to change to match the state after ${position}.`);
         return paragraph(
-          writeResult === undefined
+          isDryRun
             ? `Without --dry-run, this restores ${restoreDescription}.`
-            : `Restored ${restoreDescription}, at index ${writeResult.index}.`,
+            : `Restored ${restoreDescription}, at index ${write.index}.`,
         );
       },
     );

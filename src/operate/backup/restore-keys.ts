@@ -1,4 +1,4 @@
-// Restores the keys with a prefix from a snapshot into a running cluster, in one transaction.
+// Restores the keys with a prefix from a snapshot into a running cluster.
 
 import type { RaftClient } from '../../client/client-types.ts';
 import { fetchClusterSnapshot } from '../../client/fetch-snapshot.ts';
@@ -9,12 +9,13 @@ import { sum } from '../../lib/math.ts';
 import { isSparedKey } from '../../lib/reserved-prefix.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { createStreamReader, readSnapshot } from '../../logfmt/snapshot.ts';
+import { hasLifetime } from '../../machines/kv/key-lifetime.ts';
 import { decodeKvSnapshot, isKvSnapshot, type KvItem } from '../../machines/kv/kv-snapshot.ts';
 import { DEADLINE_LEVEL } from '../../raft/model/level.ts';
 import { LAST_RUN_PREFIX } from '../../raft/model/lock.ts';
 import { describeMachine, isDefinedName, WrongMachineError } from '../../raft/model/machine-name.ts';
 import type { Snapshot } from '../../raft/model/snapshot.ts';
-import type { Transaction } from '../../raft/model/transaction.ts';
+import type { Put, Transaction } from '../../raft/model/transaction.ts';
 import { decodeSessionSnapshot, getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 import type { TargetCluster } from '../target-cluster.ts';
 
@@ -24,6 +25,8 @@ export interface KeyDifference {
   readonly now: string | null;
   /** Index of the entry that wrote the live value. */
   readonly index: number | null;
+  /** Set if the live key has a TTL. */
+  readonly hasTtlNow?: true | undefined;
   readonly restored: string | null;
   /** The deadline and TTL of the restored key. */
   readonly expiresAtMs?: number | undefined;
@@ -37,6 +40,8 @@ export interface KeyComparison {
   readonly leasedKeys: readonly string[];
   /** Keys that differ but are skipped, because their deadline in the backup has passed. */
   readonly expiredKeys: readonly string[];
+  /** Live keys with a TTL that differ but are skipped, because a service is probably using them. */
+  readonly expiringKeys: readonly string[];
   /** Whether any key in the snapshot or the cluster has the prefix. */
   readonly hasMatchingKeys: boolean;
   /** Whether the backup comes from another cluster. A recreated cluster can reuse the id, so keys are compared too. */
@@ -57,7 +62,7 @@ export function compareKeys(
   backupSnapshot: Snapshot,
   liveSnapshot: Snapshot,
   prefix: string,
-  nowMs = Date.now(),
+  { includesExpiring = false, nowMs = Date.now() } = {},
 ): KeyComparison {
   const [savedMachine, liveMachine] = [getSnapshotMachineName(backupSnapshot), getSnapshotMachineName(liveSnapshot)];
   if (isDefinedName(savedMachine) || isDefinedName(liveMachine))
@@ -70,9 +75,10 @@ export function compareKeys(
   if (liveState === undefined) throw createNotKvStoreError();
   // Below this level, one transaction cannot give each key its own TTL.
   const restoresTtls = (liveSnapshot.info.level ?? 0) >= DEADLINE_LEVEL;
-  const ownedLeases = [...savedState.leases, ...liveState.leases].filter(
-    ({ isForKeys }) => !(isForKeys && restoresTtls),
-  );
+  const ownedLeases = [
+    ...savedState.leases.filter(({ isForKeys }) => !(isForKeys && restoresTtls)),
+    ...liveState.leases.filter(({ isForKeys }) => !isForKeys),
+  ];
   const keysWithLease = new Set(ownedLeases.flatMap(({ keys }) => keys));
   const leaseTtls = new Map(savedState.leases.flatMap(({ keys, ttlMs }) => keys.map((key) => [key, ttlMs] as const)));
   const liveLeasedKeys = new Set(liveState.leases.flatMap(({ keys }) => keys));
@@ -100,18 +106,22 @@ export function compareKeys(
     const hasSameLifetime = leaseTtls.has(key)
       ? isLeased || deadline !== undefined
       : !isLeased && item?.deadline?.atMs === deadline?.atMs;
+    const live = { key, now: value, index, hasTtlNow: isLeased || deadline !== undefined || undefined };
     if (item?.value === value && (hasSameLifetime || keysWithLease.has(key))) differences.delete(key);
-    else differences.set(key, { ...differences.get(key), key, now: value, index, restored: item?.value ?? null });
+    else differences.set(key, { ...differences.get(key), ...live, restored: item?.value ?? null });
   }
   const sortedDifferences = [...differences.values()]
     .filter(({ key }) => !(key.startsWith(LAST_RUN_PREFIX) && isSparedKey(key, prefix)))
     .sort((a, b) => (a.key < b.key ? -1 : 1));
   const unleased = sortedDifferences.filter(({ key }) => !keysWithLease.has(key));
   const isExpired = ({ expiresAtMs = Number.POSITIVE_INFINITY }: KeyDifference) => expiresAtMs <= nowMs;
+  const isLeft = (each: KeyDifference) =>
+    each.hasTtlNow && !includesExpiring && (each.restored === null || hasLifetime(each));
   return {
     hasMatchingKeys: savedPrefixKeyCount > 0 || sortedDifferences.length > 0,
     isOtherCluster,
-    changes: unleased.filter((each) => !isExpired(each)),
+    changes: unleased.filter((each) => !isExpired(each) && !isLeft(each)),
+    expiringKeys: unleased.filter((each) => !isExpired(each) && isLeft(each)).map(({ key }) => key),
     expiredKeys: unleased.filter(isExpired).map(({ key }) => key),
     leasedKeys: sortedDifferences.map(({ key }) => key).filter((key) => keysWithLease.has(key)),
   };
@@ -122,16 +132,32 @@ function decodeKvState({ state }: Snapshot): ReturnType<typeof decodeKvSnapshot>
   return isKvSnapshot(machineSnapshot) ? decodeKvSnapshot(machineSnapshot) : undefined;
 }
 
+/** Deleted keys with a TTL are not in the transaction: there may be any number, and a service may create them again. */
+function isRestoredLater(difference: KeyDifference): boolean {
+  return difference.now === null && hasLifetime(difference);
+}
+
+/** Lists the puts that follow the transaction. Send each only if its key is absent. */
+export function listLaterPuts(differences: readonly KeyDifference[]): readonly Put[] {
+  return differences.filter(isRestoredLater).map(buildPut);
+}
+
+function buildPut({ key, restored, expiresAtMs, ttlMs }: KeyDifference): Put {
+  return { op: 'put', key, value: restored ?? '', expiresAtMs, ttlMs };
+}
+
 /**
- * Builds a transaction that restores the keys, unless one has changed since the comparison. Throws `too-large`
- * instead of splitting it, because two transactions would not be atomic.
+ * Builds a transaction that restores the keys, unless a permanent one has changed since the comparison. Throws
+ * `too-large` instead of splitting it, because two transactions would not be atomic.
  */
-export function buildRestoreTransaction(differences: readonly KeyDifference[]): Transaction {
+export function buildRestoreTransaction(allDifferences: readonly KeyDifference[]): Transaction {
+  const differences = allDifferences.filter((each) => !isRestoredLater(each));
   const transaction: Transaction = {
-    conditions: differences.map(({ key, index }) => (index === null ? { key, exists: false } : { key, index })),
-    changes: differences.map(({ key, restored, expiresAtMs, ttlMs }) =>
-      restored === null ? { op: 'delete', key } : { op: 'put', key, value: restored, expiresAtMs, ttlMs },
-    ),
+    // Keys with a TTL are rewritten or expire all the time, so a condition on them might never hold.
+    conditions: differences
+      .filter(({ hasTtlNow }) => !hasTtlNow)
+      .map(({ key, index }) => (index === null ? { key, exists: false } : { key, index })),
+    changes: differences.map((each) => (each.restored === null ? { op: 'delete', key: each.key } : buildPut(each))),
   };
   const totalCharacters = sum(differences.map(({ key, restored }) => key.length + (restored?.length ?? 0)));
   // Check `totalCharacters` before stringifying: the complete state could exceed the maximum string length.

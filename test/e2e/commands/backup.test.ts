@@ -34,8 +34,11 @@ it('a backup survives its own death and that of nodes, and restores keys and a c
   expect(await json(raft([...restore, '--dry-run', '--json']))).toMatchObject({
     writtenAt: null,
     leased: ['c/alive'],
+    expiring: ['c/timed'],
   });
-  expect((await raft(restore)).stdout).toContain('~ c/limit: "0" -> "100"\n+ c/mode: (none) -> "safe"\n- c/test');
+  expect((await raft([...restore, '--include-expiring'])).stdout).toContain(
+    '~ c/limit: "0" -> "100"\n+ c/mode: (none) -> "safe"\n- c/test',
+  );
   expect((await cluster.run('kv', 'list')).stdout).toBe('c/alive\t1\nc/limit\t100\nc/mode\tsafe\nother\t1\n');
 
   await using restored = await TestCluster.create();

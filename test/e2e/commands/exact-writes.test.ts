@@ -94,6 +94,37 @@ describe('a restore of keys', () => {
     expect(await restore('--prefix', '', '--to', url)).toMatchObject({ code: 0 });
   });
 
+  it('succeeds while a service writes keys with a TTL', async () => {
+    const putExpiring = (keys: readonly string[], value: string) =>
+      client.transaction({ changes: keys.map((key) => ({ op: 'put', key, value })), ttlMs: 600_000 });
+    await put(['shop/limit', 'shop/mode'], 'saved');
+    await putExpiring(['shop/busy', 'shop/deleted', 'shop/returns'], 'saved');
+    const saved = join(cluster.dir, 'shop.snapshot');
+    await cluster.do(`snapshot save ${saved} --timeout 60`);
+    await put(['shop/limit'], 'bad');
+    for (const key of ['shop/deleted', 'shop/returns']) await client.delete(key);
+    const proxy = await startProxy(async () => {
+      const isRestored = (await client.get('shop/limit')) === 'saved';
+      await putExpiring(['shop/busy', 'shop/new', isRestored ? 'shop/returns' : 'shop/mode'], 'live');
+    });
+    const args = ['snapshot', 'restore', saved, '--prefix', 'shop/', '--to', proxy, '--timeout', '60', '--json'];
+
+    expect(JSON.parse((await raft(args)).stdout)).toMatchObject({ expiring: ['shop/busy', 'shop/new'], existing: 1 });
+    expect(Object.fromEntries(await client.list('shop/'))).toEqual({
+      'shop/busy': 'live',
+      'shop/deleted': 'saved',
+      'shop/limit': 'saved',
+      'shop/mode': 'saved',
+      'shop/new': 'live',
+      'shop/returns': 'live',
+    });
+    expect(await client.getItem('shop/mode')).not.toHaveProperty('expiresAtMs');
+    expect(await client.getItem('shop/deleted')).toHaveProperty('expiresAtMs');
+
+    expect(await raft([...args, '--include-expiring'])).toMatchObject({ code: 0 });
+    expect(await client.list('shop/')).toMatchObject({ size: 5 });
+  });
+
   it("needs --yes for another cluster's snapshot", async () => {
     const other = await RealCluster.start(1);
     await other.client.put('account/only-here', '1');

@@ -66,7 +66,9 @@ it('snapshots and backups keep the deadline of a touch', async () => {
     expect(restored).toEqual(expect.arrayContaining(items.filter(({ expiresAtMs }) => expiresAtMs)));
 
     await node.run('kv', 'touch', 's/alone', '--ttl', '30m');
-    expect(await read('snapshot', 'restore', source, '--prefix', 's/', '--to', node.url)).toContain('Restored 1 key');
+    const restore = ['snapshot', 'restore', source, '--prefix', 's/', '--to', node.url];
+    expect(await read(...restore)).toMatch(/^Skipped 1 key with a TTL: "s\/alone".*--include-expiring.\nNo other key/);
+    expect(await read(...restore, '--include-expiring')).toContain('Restored 1 key');
     expect(await list()).toBe(expected);
   }
 });
