@@ -43,6 +43,19 @@ describe('the key-value methods of a client', () => {
     expect([await client.delete('a key'), await client.delete('a key')]).toEqual([true, false]);
   });
 
+  it('watch each change of an entry with several', async () => {
+    await client.put('watched/1', 'x');
+    const { index } = await client.put('watched/2', 'x');
+    await client.deletePrefix('watched/');
+    const events = [];
+    for await (const event of client.watch({ prefix: 'watched/', from: index + 1 }))
+      if (events.push(event) === 2) break;
+    expect(events.map(({ key, more }) => [key, more])).toEqual([
+      ['watched/1', true],
+      ['watched/2', undefined],
+    ]);
+  });
+
   it('list all pages in key order', async () => {
     const keys = Array.from({ length: LIST_ITEMS_MAX + 1 }, (_, i) => `list/${i}`);
     await client.put('other', 'x');
