@@ -4,6 +4,7 @@ import { createClient, createServer, httpPeer, httpTransport, KvMachine, type St
 import type { Problem } from '../../src/operate/health/overview.ts';
 import { watchCluster } from '../../src/operate/monitor/watch-cluster.ts';
 import type { LogIndex } from '../../src/raft/model/brands.ts';
+import { raft } from '../e2e/commands/runner.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 
 /** Counts bytes. Without `hash`, the nodes compare its snapshots. */
@@ -75,6 +76,8 @@ for (const [name, create] of [
     expect(difference?.nodes).toEqual([servers[1]?.status().name]);
     expect(last).toBeDefined();
     expect(bounds).toEqual(bounds.toSorted((a, b) => a - b));
+    const status = await raft(['status', '--server', urls.join(',')]);
+    expect(status).toMatchObject({ code: 78, stdout: expect.stringContaining('Data is at risk.') });
   });
 
 /** What `raft status` says when all nodes that are equal have reported the odd one. */
