@@ -140,7 +140,7 @@ it('an error names the wrong value and the cure, and keeps its code', async () =
     client.transaction({ conditions: [{ key: 'c', exists: false }, condition], changes });
   const slips: [string, RegExp, () => unknown][] = [
     ['machine-error', /"a" .* not undefined.* exists: false/, () => check({ key: 'a', value: undefined })],
-    ['machine-error', /"a" must be a string, not a number\. .*stringify\(\)\.$/, () => check({ key: 'a', value: 1 })],
+    ['machine-error', /"a" must be a string, not a number\. .*String\(\)\.$/, () => check({ key: 'a', value: 1 })],
     ['machine-error', /name of a lock .* not a number/, () => check({ lock: 7, token: 1 })],
     ['machine-error', /changed twice\.$/, () => client.transaction({ changes: [...changes, ...changes] })],
     [
@@ -152,7 +152,10 @@ it('an error names the wrong value and the cure, and keeps its code', async () =
     ['machine-error', /Write { conditions/, () => client.transaction({ changes: changes[0] })],
     ['machine-error', /"port" must be a string, not a number/, () => client.register('port', 8080)],
     ['machine-error', /name must be a string, not a number/, () => client.lock(42)],
-    ['usage', /JSON\.stringify/, () => client.put('a', {})],
+    ['usage', /object\. Convert it with JSON\.stringify/, () => client.put('a', {})],
+    ['usage', /bytes\. Encode .*base64/, () => client.put('a', Buffer.of(0xff))],
+    ['usage', /not an object\.$/, () => client.put('a', new Map())],
+    ['usage', /array\. .*use a transaction/, () => client.delete(['a', 'b'])],
     ['usage', /controller\.signal/, () => client.get('a', { signal: new AbortController() })],
     ['usage', /controller\.signal/, () => client.lock('a', { signal: new AbortController() })],
     ['usage', /needs a list/, async () => new Credentials(Object('app.pem'))],
