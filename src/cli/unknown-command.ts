@@ -164,9 +164,10 @@ function findHarmlessName(typed: string, names: readonly string[]): string | und
 
 /** Returns the flag that the user probably meant by `typed`. Both are without leading dashes. */
 function findSimilarFlag(typed: string, flags: readonly string[]): string | undefined {
-  // Prefer a match of a whole word: `dir` suggests `data-dir`, and `data-dir` suggests `dir`.
+  // Without a flag that begins so, try a whole word: `dir` suggests `data-dir`, and `data-dir` suggests `dir`.
   const wordMatch = flags.find((name) => name.split('-').includes(typed) || typed.split('-').includes(name));
-  return wordMatch ?? findSimilarName(typed, flags);
+  const fullNames = flags.filter((name) => typed.length > EDIT_DISTANCE_MAX && name.startsWith(typed));
+  return fullNames.toSorted((a, b) => a.length - b.length)[0] ?? wordMatch ?? findSimilarName(typed, flags);
 }
 
 function findSimilarName(typed: string, names: readonly string[]): string | undefined {
