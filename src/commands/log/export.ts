@@ -12,7 +12,6 @@ import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { noteUntimedEntries, resolveSelection } from '../../cli/log/resolve-selection.ts';
 import { createIndexFlag, describeSelection, selectionFlags, tailFlag } from '../../cli/log/selection-flags.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
-import { maskArguments } from '../../cli/secret-arguments.ts';
 import { readCommitHint } from '../../inspect/log/commit-hint.ts';
 import type { LogLocation } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
@@ -20,8 +19,7 @@ import { type ExportCounters, exportAsText, exportPeterbourgonLog } from '../../
 import { exportParquet } from '../../inspect/tools/report/export-parquet.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { quoteShellArg } from '../../lib/text/quote.ts';
-import { quoteArguments, suggest } from '../../lib/text/suggestion.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 
 /** `original` is the log file format of peterbourgon/raft, the Go implementation. */
 const FORMATS = ['ndjson', 'csv', 'parquet', 'original'] as const;
@@ -40,14 +38,17 @@ pass a data directory or --committed.`;
   static override examples = [
     '<%= config.bin %> <%= command.id %> node1 --output log.ndjson',
     `<%= config.bin %> <%= command.id %> node1 --format csv --where 'op == "put"'`,
-    '<%= config.bin %> <%= command.id %> node1 --format parquet --output log.parquet',
+    '<%= config.bin %> <%= command.id %> node1 --output log.parquet',
     '<%= config.bin %> <%= command.id %> node1 --format original --output original.log',
   ];
 
   static override args = defineLogArgument();
 
   static override flags = {
-    format: Flags.option({ description: 'Output format.', options: FORMATS, default: 'ndjson' as const })(),
+    format: Flags.option({
+      description: 'Output format. Default: csv or parquet if --output has that extension, and otherwise ndjson.',
+      options: FORMATS,
+    })(),
     output: Flags.string({
       char: 'o',
       parse: async (text) => checkDestination(text),
@@ -66,9 +67,9 @@ pass a data directory or --committed.`;
   };
 
   async run(): Promise<void> {
-    const { args, flags, metadata } = await this.parse(LogExport);
+    const { args, flags } = await this.parse(LogExport);
     const log = await this.chooseLog(args.log, { command: 'log export', flags, replay: 'none' });
-    const { format, committed: committedIndex, 'escape-formulas': escapesFormulas } = flags;
+    const { format = inferFormat(flags.output), committed: committedIndex, 'escape-formulas': escapesFormulas } = flags;
     const outputPath = flags.output === STDIO_PATH ? undefined : flags.output;
     if (format === 'original' && describeSelection(flags) !== undefined)
       throw createUsageError(
@@ -94,7 +95,6 @@ pass a data directory or --committed.`;
       } else if (format === 'parquet') await this.#writeOutput(exportParquet(location, counters, options), outputPath);
       else await this.#writeOutput(exportAsText(location, format, counters, options), outputPath);
     });
-    if (outputPath !== undefined && metadata.flags.format?.setFromDefault) this.#warnOfExtension(outputPath);
     this.#reportCounts(location, counters);
     noteUntimedEntries(selection, this.note);
     this.noteMasked(masker);
@@ -103,15 +103,6 @@ pass a data directory or --committed.`;
   async #writeOutput(chunks: AsyncIterable<string | Uint8Array>, path: string | undefined): Promise<void> {
     if (path !== undefined) return await writeNewFile(path, chunks);
     for await (const chunk of chunks) await this.write(chunk);
-  }
-
-  /** Scripts rely on the default format, so the name of the file cannot choose another. */
-  #warnOfExtension(path: string): void {
-    const format = /\.(csv|parquet)$/.exec(path.toLowerCase())?.[1];
-    if (format === undefined) return;
-    const again = [suggest('log export', [{ format }]), ...maskArguments(this.argv).map(quoteShellArg)].join(' ');
-    printWarning(`${path} contains NDJSON, the default format. To get ${format}:`);
-    this.note(`  mv -i ${quoteArguments([path, `${path}.ndjson`]).join(' ')} && ${again}`);
   }
 
   #reportCounts({ path }: LogLocation, { problems, nonCommands, formulas }: ExportCounters): void {
@@ -126,6 +117,10 @@ pass a data directory or --committed.`;
         `${pluralize(nonCommands, 'no-op, configuration or session command', 'no-ops, configurations and session commands')} written. peterbourgon/raft will treat them as ordinary commands.`,
       );
   }
+}
+
+function inferFormat(path = '') {
+  return (['csv', 'parquet'] as const).find((format) => path.toLowerCase().endsWith(`.${format}`)) ?? 'ndjson';
 }
 
 async function resolveCommitIndex(location: LogLocation, committedFlag: bigint | undefined): Promise<bigint> {

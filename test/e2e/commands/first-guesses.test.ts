@@ -34,7 +34,8 @@ it('corrects the first guesses beside a cluster', async () => {
 
   expect((await run('status', 'raft-data/node1')).stderr).toMatch(/ raft status --dir .*raft-data'?\n/);
   expect((await run('command hello --timeout 60')).stderr).toContain('raft cluster up --machine echo');
-  expect((await run('log export node1 -o x.csv')).stderr).toContain('raft log export --format csv node1 -o x.csv');
-  expect(readFileSync(join(cwd, 'x.csv'), 'utf8')).toMatch(/^\{/);
+  expect(await run('log export node1 -o x.CSV')).toMatchObject({ code: 0, stderr: '' });
+  expect(readFileSync(join(cwd, 'x.CSV'), 'utf8')).toMatch(/^[a-z]+,/);
   expect(await run('log export node1 -o y.csv --format ndjson')).toMatchObject({ code: 0, stderr: '' });
+  expect(readFileSync(join(cwd, 'y.csv'), 'utf8')).toMatch(/^\{/);
 });
