@@ -217,7 +217,8 @@ export class Selection {
   }
 
   #hasSelectedKind(vars: EntryVariables): boolean {
-    const isSelected = (kind: string) => SELECTABLE_OPERATIONS.get(kind)?.includes(vars.op) ?? kind === vars.kind;
+    const isSelected = (kind: string) =>
+      SELECTABLE_OPERATIONS.get(kind)?.includes(vars.storedOp) ?? kind === getPayloadKind(vars.payload);
     return this.#kinds?.some(isSelected) ?? true;
   }
 

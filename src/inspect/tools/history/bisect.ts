@@ -99,6 +99,7 @@ export async function bisectLog(
     condition.evaluate({ state, index, term: 0n, kind: '', op: '', key: '', value: '' });
   const evaluateAfter = ({ index, term, kind, op, key, value }: EntryVariables) =>
     condition.evaluate({ state, index, term, kind, op, key, value });
+  const { stringLiterals } = condition;
   let lastIndex = 0n;
   let wasTrue = evaluateWithoutEntry(replay.startPosition.index);
   let wasAlwaysTrue = wasTrue;
@@ -123,7 +124,7 @@ export async function bisectLog(
       }
       lastIndex = frame.index || lastIndex;
       members?.observeItem(segmentItem);
-      const isTrue = EntryVariables.listPerChangedKey(frame).some(evaluateAfter);
+      const isTrue = EntryVariables.listPerChangedKey(frame, stringLiterals).some(evaluateAfter);
       if (isTrue && !wasTrue) {
         const row = toInspectRow(secrets ? maskItemSecrets(segmentItem, secrets) : segmentItem, { members });
         const changes = toBisectChanges(entry, secrets);
@@ -178,7 +179,7 @@ export async function bisectMachineLog(
   let wasTrue = heldBefore;
   for await (const { segmentItem, frame } of replayLog(location, replay, options)) {
     members?.observeItem(segmentItem);
-    const isTrue = evaluate(new EntryVariables(frame));
+    const isTrue = evaluate(new EntryVariables(frame, condition.stringLiterals));
     if (isTrue && !wasTrue)
       return { type: 'found', row: toInspectRow(segmentItem, { members }), changes: [], keys: null, heldBefore, gaps };
     wasTrue = isTrue;

@@ -23,12 +23,40 @@ const LOG = entriesOf([
 ]);
 
 /** The indexes of the entries that a request chooses from the log. */
-async function chosen(request: SelectionRequest): Promise<string> {
+async function chosen(request: SelectionRequest, log = LOG): Promise<string> {
   await using dir = await TempDir.make();
-  const location = await locateLog(await dir.write('log', encodeFrames(LOG)));
+  const location = await locateLog(await dir.write('log', encodeFrames(log)));
   const rows = await collect(dumpLog(location, { selection: await Selection.create(request) }));
   return rows.map((row) => ('index' in row ? row.index : row.problem)).join(' ');
 }
+
+it.each<[SelectionRequest, string]>([
+  [{ grep: 'mode = "safe"' }, '1'],
+  [{ grep: String.raw`^C:\\new` }, '1'],
+  [{ where: 'op == "incr"' }, '2 5'],
+  [{ where: 'op == "increment"' }, '2 5'],
+  [{ where: 'op != "incr" && index < 4' }, '1 3'],
+  [{ where: 'op == "expire"' }, '3'],
+  [{ where: 'op == "delete"' }, '4 6'],
+  [{ where: 'op == "deletePrefix"' }, '4'],
+  [{ where: 'op == "incr"', kind: ['incr'] }, '2 5'],
+  [{ where: 'kind == "config"' }, '7'],
+])('finds what is stored, and what a row shows: %j', async (request, expected) => {
+  const commands = [
+    { op: 'put', key: 'C:\\new', value: 'mode = "safe"' },
+    { op: 'increment', key: 'n' },
+    { op: 'expireKeys', keys: ['n'], through: 2 },
+    { op: 'deletePrefix', prefix: 'p' },
+    { op: 'txn', changes: [{ op: 'increment', key: 'n' }] },
+    { op: 'replace', key: 'n', index: null, value: null },
+  ];
+  const contents = commands.map((each, sequence) => ({
+    session: 1,
+    sequence: sequence + 1,
+    text: JSON.stringify(each),
+  }));
+  expect(await chosen(request, entriesOf([...contents, { voters: ['1'] }].map((each) => [1, each])))).toBe(expected);
+});
 
 describe('a selection', () => {
   it.each<[string, SelectionRequest, string]>([

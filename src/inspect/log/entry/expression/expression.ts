@@ -23,11 +23,13 @@ interface TextRange {
 
 /** A type-checked condition in the Common Expression Language (https://cel.dev): no loops, no side effects. */
 export class Expression<Values extends object> {
+  readonly stringLiterals: readonly string[];
   readonly #text: string;
   readonly #context: ExpressionContext;
   readonly #evaluateParsed: ParseResult;
 
   private constructor(text: string, context: ExpressionContext, parsed: ParseResult) {
+    this.stringLiterals = Array.from(text.matchAll(/"([^"\\]*)"|'([^'\\]*)'/g), ([literal]) => literal.slice(1, -1));
     this.#text = text;
     this.#context = context;
     this.#evaluateParsed = parsed;
@@ -54,12 +56,6 @@ export class Expression<Values extends object> {
       throw createExpressionError(text, context, summary, { start: 0, end: text.length });
     }
     return new Expression(text, context, parsed);
-  }
-
-  get stringLiterals(): readonly string[] {
-    return [...this.#text.matchAll(/"([^"\\]*)"|'([^'\\]*)'/g)].map(
-      ([, doubleQuoted, singleQuoted]) => doubleQuoted ?? singleQuoted ?? '',
-    );
   }
 
   /** A missing map key makes the condition false. Throws `usage` for other failures, such as a division by zero. */
