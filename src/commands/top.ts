@@ -4,7 +4,6 @@ import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
 import { Recorder, recordingFileFlag, writeRecordingPage } from '../cli/cluster/recording.ts';
 import { rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { secondsFlag, serverFlags } from '../cli/flags/flags.ts';
-import { withHeapWarning } from '../cli/io/heap-warning.ts';
 import { paragraph } from '../cli/io/paragraph.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canUseFullScreen } from '../cli/io/terminal.ts';
@@ -117,7 +116,7 @@ addresses, but no keys or values.`;
   }
 
   async #replay(file: string, htmlFile: string | undefined): Promise<void> {
-    const recording = await withHeapWarning('The recording', () => readRecording(file));
+    const recording = await readRecording(file);
     this.note(recording.damageWarning);
     if (htmlFile !== undefined) {
       await writeRecordingPage(htmlFile, recording);

@@ -2,6 +2,7 @@
 
 import { createUsageError, type RaftError } from '../../lib/errors.ts';
 import { isRecord, isShallowJson, type JsonObject } from '../../lib/json.ts';
+import { measureMapGrowth, reserveHeap } from '../../lib/sys/heap-guard.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { getField } from '../../net/http/json.ts';
 
@@ -62,6 +63,10 @@ export function* listItems(
       if (state !== undefined) state.found++;
       else warnings.add('The state has no header, so it may be incomplete or uncommitted.');
     }
+    reserveHeap(
+      'The import',
+      measureMapGrowth(position - 1) + (typeof item.fields.value === 'string' ? item.fields.value.length / 2 : 0),
+    );
     yield item;
   }
   checkCount();

@@ -6,14 +6,14 @@ import { encodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
+import { reserveHeap } from '../../lib/sys/heap-guard.ts';
 import { describeInvalidJson } from '../../lib/text/error-place.ts';
 import { decodeTextFile } from '../../lib/text/text-encoding.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
-import { warnIfHeapIsLow } from '../io/heap-warning.ts';
 import { EXPORT_SUGGESTION } from './import-items.ts';
 
-/** The text, its parsed form and the puts are in memory together. Short keys take up to twice this much. */
-const HEAP_BYTES_PER_INPUT_BYTE = 5;
+/** The least that the parsed form of an item and its put need besides their strings. */
+const OBJECT_BYTES = 64;
 
 /** Reads standard input for `-`. Documents are parsed on demand, so iterating can throw `usage`. */
 export async function readJsonDocuments(path: string): Promise<Iterable<unknown>> {
@@ -30,7 +30,6 @@ export async function readJsonDocuments(path: string): Promise<Iterable<unknown>
   } catch (cause) {
     throw cause instanceof RaftError ? cause : createReadError(name, cause);
   }
-  warnIfHeapIsLow('The import', HEAP_BYTES_PER_INPUT_BYTE * length);
   return parseJsonDocuments(Buffer.concat(chunks), name);
 }
 
@@ -44,7 +43,10 @@ export function* parseJsonDocuments(bytes: Uint8Array, name: string): Generator<
   const text = decodeTextFile(bytes)?.trimEnd();
   if (text === undefined) throw createError(bytes);
   for (let start = 0; start < text.length;) {
-    const source = text.slice(start, findDocumentEnd(text, start));
+    const { end, heapBytes } = measureDocument(text, start);
+    const source = text.slice(start, end);
+    // One document can be the whole export, and parsing it cannot be interrupted.
+    reserveHeap('The import', heapBytes);
     // Trimming also removes the byte-order mark of a file that was appended.
     const document = tryParseJson(source.trim());
     // Keep the earlier line breaks, so that the error has the line's number in the file.
@@ -54,15 +56,16 @@ export function* parseJsonDocuments(bytes: Uint8Array, name: string): Generator<
   }
 }
 
-function findDocumentEnd(text: string, start: number): number {
-  let depth = 0;
+function measureDocument(text: string, start: number): { end: number; heapBytes: number } {
+  let [depth, heapBytes] = [0, 0];
   let isInString = false;
   for (let at = start; at < text.length; at++) {
     const character = text.charAt(at);
-    if (character === '\\') at++;
+    heapBytes += isInString ? 1 : character === '{' ? OBJECT_BYTES : 0;
+    if (character === '\\') at += text.charAt(at + 1) === 'u' ? 5 : 1;
     else if (character === '"') isInString = !isInString;
     else if (!isInString && '{['.includes(character)) depth++;
-    else if (!isInString && '}]'.includes(character) && --depth <= 0) return at + 1;
+    else if (!isInString && '}]'.includes(character) && --depth <= 0) return { end: at + 1, heapBytes };
   }
-  return text.length;
+  return { end: text.length, heapBytes };
 }

@@ -2,7 +2,6 @@ import * as Flags from '@oclif/core/flags';
 import { prose } from '../../cli/base-command.ts';
 import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
-import { withHeapWarning } from '../../cli/io/heap-warning.ts';
 import { paragraph } from '../../cli/io/paragraph.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
@@ -116,7 +115,8 @@ defineMachine.`;
     const keyring = await loadKeyring(flags);
     const state = await this.#readKeys(log, flags);
     const { index, term, objects = [], commitFields } = state;
-    const allItems = collectItems(state.items);
+    // A list is already in memory.
+    const allItems: readonly KeyStateItem[] = Array.isArray(state.items) ? state.items : collectItems(state.items);
     if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags, keyring);
     const masker = this.createMasker(flags);
     const matchingItems = allItems.filter((item) => hasPrefix(item, prefix));
@@ -223,9 +223,7 @@ defineMachine.`;
     };
     const state = await withThroughputBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
-      const read = () => readState(location, { at: indexAtTime ?? at, writerStatus, onDamage, progress });
-      // The replay of another system's log stops by itself before the heap is full.
-      return await (createLogSource(location).system === 'raft' ? withHeapWarning('The state', read, bar) : read());
+      return await readState(location, { at: indexAtTime ?? at, writerStatus, onDamage, progress });
     }).finally(() => this.checkSources(location));
     await this.warnIfDamaged(location, isSuspect);
     this.note(state.note);

@@ -1,6 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
+import { reserveHeap } from '../../lib/sys/heap-guard.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
@@ -48,6 +49,7 @@ export async function readRecording(path: string): Promise<Recording> {
         if (isFirst) header = parseRecordingHeader(value);
         // After a damaged line, only count the remaining lines: they are deltas that build on the damaged one.
         if (damagedLineNumber !== undefined || (isFirst && header !== undefined)) continue;
+        reserveHeap('The recording');
         const overview = decoder.decode(value);
         if (overview === undefined && isFirst)
           throw decodeTextFile(line) === undefined ? notTextError : createNotRecordingError(path);

@@ -5,6 +5,7 @@ import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { isNotFoundError } from '../../../lib/fs-errors.ts';
 import { readHeapBytesMax, readUsedHeapBytes } from '../../../lib/sys/heap.ts';
+import { createHeapError } from '../../../lib/sys/heap-guard.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
 import type { RereadValue } from '../../model/foreign-replay.ts';
@@ -16,11 +17,8 @@ const USED_HEAP_SHARE_MAX = 0.7;
 
 /** Throws `too-large` shortly before Node.js would crash with "heap out of memory", if the heap grew by `growthFactor`. */
 export function throwIfHeapIsFull(growthFactor = 1): void {
-  const megabytes = readHeapBytesMax() / 2 ** 20;
-  if (growthFactor * readUsedHeapBytes() < USED_HEAP_SHARE_MAX * megabytes * 2 ** 20) return;
-  throw new RaftError('too-large', `The keys need more than the ${megabytes} MB of memory that Node.js allows.`, {
-    suggestions: [`Allow more: export NODE_OPTIONS=--max-old-space-size=${2 * megabytes}`],
-  });
+  if (growthFactor * readUsedHeapBytes() >= USED_HEAP_SHARE_MAX * readHeapBytesMax())
+    throw createHeapError('The keys need');
 }
 
 /** Like `[...items]`. Errors: `too-large`. */
