@@ -13,6 +13,7 @@ import type { Consistency } from '../../raft/service.ts';
 import { requiredArgument } from '../flags/arguments.ts';
 import { parseWholeNumber, STDIO_PATH } from '../flags/parse-values.ts';
 import { readStandardInput } from '../io/standard-input.ts';
+import { warnOfStarPrefix } from './star-prefix.ts';
 
 const HINT_TIMEOUT_MS = 2_000;
 const NAMED_KEYS_MAX = 10;
@@ -59,6 +60,14 @@ export async function isPrefixOfOtherKeys(client: RaftClient, prefix: string): P
   const items = listKvItems(client, { prefix, limit: 1, timeoutMs: HINT_TIMEOUT_MS });
   const first = await items.next().catch(() => undefined);
   return first?.done === false && first.value.key !== prefix;
+}
+
+/** Warns if `prefix` ends in a star and has no keys, but has some without it. */
+export function checkStarPrefix(client: RaftClient, prefix: string): Promise<void> {
+  const hasKeys = async (prefix: string) =>
+    !(await listKvItems(client, { prefix, limit: 1, timeoutMs: HINT_TIMEOUT_MS }).next()).done;
+  // A hint must not fail its command.
+  return warnOfStarPrefix(prefix, async (meant) => !(await hasKeys(prefix)) && hasKeys(meant)).catch(() => {});
 }
 
 export async function readValueArgument(argument: string): Promise<string> {

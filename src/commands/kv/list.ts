@@ -5,6 +5,7 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { ProgressBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
+import { checkStarPrefix } from '../../cli/kv/kv.ts';
 import { createLineBreakWarner } from '../../cli/kv/line-breaks.ts';
 import { spillKeys, spillPages } from '../../cli/kv/spill-pages.ts';
 import { type KvPage, readKvListing } from '../../client/kv-list.ts';
@@ -53,6 +54,7 @@ it is written to meanwhile. The exit code is 3 if the keys change too fast for t
         this.#suggestNoAtomic(error),
       ),
     );
+    if (prefix.endsWith('*')) await withReader(flags, (client) => checkStarPrefix(client, prefix));
     for await (const page of pages)
       for (const item of page) {
         const { key, value, expiresAtMs, lease } = item;

@@ -8,6 +8,7 @@ import { keyTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { paragraph, printWarning } from '../../cli/io/paragraph.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
+import { checkStarPrefix } from '../../cli/kv/kv.ts';
 import {
   describeComparison,
   parseTransactionInput,
@@ -86,7 +87,10 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
     };
     if (flags.touch && transaction.ttlMs === undefined) throw createUsageError('--touch needs --ttl.');
     const { index, results } = await this.sendWithInterruptNotice(() =>
-      withClient(flags, (client) => applyTransaction(client, transaction)),
+      withClient(flags, async (client) => {
+        for (const change of changes) if (change.op === 'deletePrefix') await checkStarPrefix(client, change.prefix);
+        return await applyTransaction(client, transaction);
+      }),
     );
     for (const [position, change] of changes.entries()) {
       if (change.op === 'increment') this.print(`${escapeLineIfTty(change.key)} is ${results?.[position]}`);

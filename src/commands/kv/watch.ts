@@ -5,6 +5,7 @@ import { optionalArgument } from '../../cli/flags/arguments.ts';
 import { countFlag, integerFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { hasFlag, type Token } from '../../cli/flags/words.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
+import { checkStarPrefix } from '../../cli/kv/kv.ts';
 import { createLineBreakWarner } from '../../cli/kv/line-breaks.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import type { WatchEvent } from '../../client/protocol/schema.ts';
@@ -73,11 +74,14 @@ Without --timeout, the watch waits for the cluster without end. The exit code is
       const command = { argv, extraEnv: await buildClusterEnvironment(flags), note: this.noteText };
       const run = (client: RaftClient) => {
         this.setSignalHandler(() => {});
+        void checkStarPrefix(client, prefix);
         return runOnChanges(client, { ...target, onNotice, ...(timeoutMs !== undefined && { timeoutMs }) }, command);
       };
       this.exit(await withReader(flags, run));
     }
     await withReader(flags, async (client) => {
+      // Waiting for the hint would delay the start, and so lose changes.
+      void checkStarPrefix(client, prefix);
       const batches = client.watchBatches({ ...target, onNotice, ...(from === undefined ? {} : { from }) });
       const warnOfLineBreak = createLineBreakWarner(this.jsonEnabled(), 'For one line per change, use --json.');
       let printedCount = 0;

@@ -6,6 +6,7 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
+import { warnOfStarPrefix } from '../../cli/kv/star-prefix.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import {
   createNoChangeError,
@@ -140,6 +141,7 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     this.noteMasked(blame.options.secrets);
     keyring?.throwIfEncrypted();
     if (ranges.some(({ hasChange }) => hasChange)) return;
+    await warnOfStarPrefix(flags.prefix);
     if (key !== undefined && this.#printUnchanged(key, requirePresent(ranges.at(-1), 'a range').history)) return;
     const isFolder = key?.endsWith('/') || ranges.some(({ history }) => history.isFolder());
     if (key === undefined || isFolder || (flags.from ?? flags.since) !== undefined)

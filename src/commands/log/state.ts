@@ -4,6 +4,7 @@ import { dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { describeTimeFlags } from '../../cli/flags/time-flag.ts';
 import { paragraph } from '../../cli/io/paragraph.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
+import { warnOfStarPrefix } from '../../cli/kv/star-prefix.ts';
 import { backupFlag } from '../../cli/log/backup-flag.ts';
 import type { ChosenLog } from '../../cli/log/chosen-log.ts';
 import { encryptionFlag, loadKeyring } from '../../cli/log/encryption-flag.ts';
@@ -120,6 +121,8 @@ defineMachine.`;
     if (requestedKey !== undefined) return await this.#writeValue(findItem(requestedKey, allItems), flags, keyring);
     const masker = this.createMasker(flags);
     const matchingItems = allItems.filter((item) => hasPrefix(item, prefix));
+    if (matchingItems.length === 0)
+      await warnOfStarPrefix(prefix, (meant) => allItems.some((item) => hasPrefix(item, meant)));
     if (flags.undecodable && this.isUnconfirmed && allItems.length === 0)
       throw createUncheckedError(log.name, log.args);
     const check = flags.undecodable ? findUndecodable(matchingItems, keyring) : undefined;

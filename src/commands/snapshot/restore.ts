@@ -16,6 +16,7 @@ import { createMachineFlag, getMachineFlagValue } from '../../cli/flags/machine-
 import { paragraph, warning } from '../../cli/io/paragraph.ts';
 import { BulkWrite } from '../../cli/kv/bulk-write.ts';
 import { describeSkippedKeys } from '../../cli/kv/kv.ts';
+import { warnOfStarPrefix } from '../../cli/kv/star-prefix.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { parsePeers } from '../../client/addresses.ts';
 import type { RaftClient } from '../../client/client-types.ts';
@@ -113,6 +114,8 @@ does a backup from another cluster or from before a recovery.`;
     const timeoutMs = flags.timeout ?? CLIENT_TIMEOUT_MS;
     const liveSnapshot = await fetchLiveState(targetCluster, timeoutMs);
     const comparison = compareKeys(snapshot, liveSnapshot, prefix, { includesExpiring: flags['include-expiring'] });
+    if (!comparison.hasMatchingKeys)
+      await warnOfStarPrefix(prefix, (meant) => compareKeys(snapshot, liveSnapshot, meant).hasMatchingKeys);
     const { servers, credentials, choice } = targetCluster;
     // Pin the cluster id: the transaction's conditions are log indexes, which are valid only in this cluster.
     using client = createLightClient(

@@ -37,6 +37,21 @@ it('checks a whole file first, and deletes ten pages of keys in one entry', asyn
   expect((await kv('list')).stdout).toBe('apple\tv\n');
 });
 
+it('says that a prefix is not a pattern, if only its star keeps it from selecting keys', async () => {
+  const { importKeys, kv, url } = await startStore();
+  await importKeys(['session:1', 'a*1', 'a2']);
+  const results = await Promise.all([
+    kv('list', 'session:*'),
+    kv('delete', '--prefix', 'session:*'),
+    kv('txn', '--delete-prefix', 'session:*'),
+    raft(['log', 'state', '--server', url, '--prefix', 'session:*']),
+    kv('list', 'a*'),
+    kv('list', 'none*'),
+  ]);
+
+  expect(results.map(({ stderr }) => stderr.includes('not a pattern'))).toEqual([true, true, true, true, false, false]);
+});
+
 it('deletes a prefix, all keys or internal keys only if asked to', async () => {
   const { importKeys, kv } = await startStore();
   await importKeys(['a/', 'a/1', 'b', 'raft/last-run/job']);
