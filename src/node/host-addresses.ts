@@ -1,9 +1,11 @@
 // Resolves host names, to find out which of them lead to this host.
 
 import { type HostPort, toHostPort } from '../client/addresses.ts';
+import { createUsageError } from '../lib/errors.ts';
 import { PEER_TIMEOUT_MS } from '../lib/limits.ts';
 import type { Logger } from '../lib/logger.ts';
 import { listInterfaceAddresses } from '../lib/sys/interface-addresses.ts';
+import { suggest } from '../lib/text/suggestion.ts';
 import { lookUpHost } from '../net/http/dns-lookup.ts';
 import type { StartupSettings } from './startup-settings.ts';
 
@@ -44,6 +46,15 @@ export async function reportLoopbackName(
 
 export function isLoopback(host: string): boolean {
   return /^(localhost|127(\.\d{1,3}){3}|::1)$/.test(host);
+}
+
+/** Throws `usage` unless the address is loopback: without TLS, whoever can connect has full access to the data. */
+export function requireLoopback({ host, port }: HostPort, tlsSetting: string, insecureSetting: string): void {
+  if (isLoopback(host)) return;
+  throw createUsageError(`Other hosts can connect to ${host}:${port}, so the node needs a certificate.`, [
+    `Add ${tlsSetting}. To create certificates: ${suggest('tls init')}`,
+    `Or add ${insecureSetting}, if you trust everyone on this network.`,
+  ]);
 }
 
 function isOnThisHost(address: string): boolean {

@@ -1,7 +1,7 @@
 import { fetchNodeIdentity } from '../client/node-identity.ts';
 import { createUsageError } from '../lib/errors.ts';
 import type { Logger } from '../lib/logger.ts';
-import { getDefaultScheme, parseBaseUrl } from '../lib/node-url.ts';
+import { getDefaultScheme, parseBaseUrl, requireHttps } from '../lib/node-url.ts';
 import { readNumber } from '../lib/number-option.ts';
 import { checkOptions } from '../lib/sys/known-options.ts';
 import { parseAllowedHosts } from '../net/http/host-guard.ts';
@@ -9,6 +9,7 @@ import type { Credentials } from '../net/tls/credentials.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import type { Server } from '../raft/server.ts';
+import { requireLoopback } from './host-addresses.ts';
 import { HttpNetwork } from './http-network.ts';
 import { VERSION } from './version.ts';
 
@@ -26,6 +27,8 @@ export interface HttpTransportOptions {
   readonly logger?: Logger;
   /** Default: no TLS and no access control. */
   readonly tls?: TlsOptions;
+  /** Allows a `host` other than loopback without `tls`. Whoever can connect then has full access. */
+  readonly insecure?: boolean;
   /** The public names to serve besides those of the members. Others get 403, except by default with TLS. */
   readonly allowedHosts?: readonly string[];
   /** How to send messages to peers: over a persistent stream (the default), or as one JSON request each. */
@@ -34,12 +37,22 @@ export interface HttpTransportOptions {
   readonly quickHttp?: boolean;
 }
 
-const OPTION_NAMES = ['host', 'port', 'advertise', 'logger', 'tls', 'allowedHosts', 'protocol', 'quickHttp'];
+const OPTION_NAMES = [
+  'host',
+  'port',
+  'advertise',
+  'logger',
+  'tls',
+  'insecure',
+  'allowedHosts',
+  'protocol',
+  'quickHttp',
+];
 
 /**
  * Starts an HTTP server for `server` (HTTPTransport in peterbourgon/raft), and resolves with its base URL. Call it
- * before `server.start()`. Until that call, the HTTP server serves only the node id. Errors: `address-in-use`,
- * `cannot-create`.
+ * before `server.start()`. Until that call, the HTTP server serves only the node id. Errors: `usage`,
+ * `address-in-use`, `cannot-create`.
  *
  * @example
  * ```ts
@@ -51,9 +64,11 @@ const OPTION_NAMES = ['host', 'port', 'advertise', 'logger', 'tls', 'allowedHost
 export async function httpTransport(server: Server, options: HttpTransportOptions): Promise<string> {
   checkOptions('httpTransport', options, OPTION_NAMES);
   if (options === undefined) throw createUsageError('httpTransport needs options, such as { port: 7701 }.');
+  const listen = { host: options.host ?? '127.0.0.1', port: readNumber('port', options.port, 65_535) ?? 0 };
+  if (!options.tls && options.insecure !== true) requireLoopback(listen, 'the option tls', 'insecure: true');
   const network = new HttpNetwork(server, {
     ...options,
-    port: readNumber('port', options.port, 65_535) ?? 0,
+    ...listen,
     allowedHosts: options.allowedHosts && parseAllowedHosts(options.allowedHosts),
     logger: options.logger ?? { info: () => {}, warn: () => {} },
     // Peers compare this name to check that they run the same state machine. The machine of a `Server` is unnamed.
@@ -76,6 +91,7 @@ export async function httpTransport(server: Server, options: HttpTransportOption
  */
 export async function httpPeer(url: string, credentials?: Credentials): Promise<PeerAddress> {
   const baseUrl = parseBaseUrl(url, getDefaultScheme(credentials));
+  if (credentials != null) requireHttps([baseUrl], 'omit the credentials');
   return { id: (await fetchNodeIdentity(baseUrl, credentials)).id, url: baseUrl };
 }
 

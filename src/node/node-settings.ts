@@ -7,7 +7,6 @@ import { isDeepStrictEqual } from 'node:util';
 import { type HostPort, toHostPort } from '../client/addresses.ts';
 import { createUsageError, RaftError } from '../lib/errors.ts';
 import { isWildcardUrl } from '../lib/node-url.ts';
-import { suggest } from '../lib/text/suggestion.ts';
 import type { NodeId } from '../raft/model/brands.ts';
 import type { PeerAddress } from '../raft/model/configuration.ts';
 import {
@@ -19,7 +18,7 @@ import {
 } from '../raft/model/machine-name.ts';
 import { DEFAULT_TIMING } from '../raft/model/timing.ts';
 import { LOG_DIRECTORY, NODE_FILE, STAGING_DIRECTORY } from '../raft/storage/layout.ts';
-import { isLoopback } from './host-addresses.ts';
+import { isLoopback, requireLoopback } from './host-addresses.ts';
 import type { NodeOptions } from './open-node.ts';
 import { chooseOwnUrl } from './own-address.ts';
 import type { EverySetting, StartupSettings } from './startup-settings.ts';
@@ -71,7 +70,7 @@ export function resolveNodeSettings(
   const listen = flags.listen ?? savedSettings?.listen ?? deriveListenAddress(selfUrl, format);
   const insecure = flags.insecure === true || (flags.tls === undefined && savedSettings?.insecure === true);
   const tls = flags.tls ?? (insecure ? undefined : savedSettings?.tls);
-  if (tls === undefined && !insecure) requireLoopback(listen, format);
+  if (tls === undefined && !insecure) requireLoopback(listen, format('tls', 'FILE'), format('insecure'));
   // Reject `http:` URLs only on the first start. Later the members come from the data directory, and the cluster may
   // have migrated to TLS while a service definition still passes the old URLs.
   const isFirstStart = ![NODE_FILE, joinPath(STAGING_DIRECTORY, NODE_FILE)].some((path) =>
@@ -219,15 +218,6 @@ function findSelfUrlInPeers(
       [`If the node has moved, omit ${format('peers')}.`],
     );
   return self.url;
-}
-
-/** Throws `usage` unless the address is loopback: without TLS, whoever can connect has full access to the data. */
-function requireLoopback({ host, port }: HostPort, format: SettingFormatter): void {
-  if (isLoopback(host)) return;
-  throw createUsageError(`Other hosts can connect to ${host}:${port}, so the node needs a certificate.`, [
-    `Add ${format('tls', 'FILE')}. To create certificates: ${suggest('tls init')}`,
-    `Or add ${format('insecure')}, if you trust everyone on this network.`,
-  ]);
 }
 
 /** Derives the listen address from a loopback URL. Throws `usage` otherwise: remote access requires `--listen`. */
