@@ -17,7 +17,7 @@ export interface Operation {
   /** The body of the 200 response. */
   readonly response: BodySchemas;
   readonly responseHeaders?: readonly string[];
-  /** The body of a 422 response, with which the store rejects a command. */
+  /** The body of a 422 response, with which the state machine rejects a command. */
   readonly rejection?: BodySchemas;
   /** The error codes that a client should expect. Each code determines its HTTP status. */
   readonly errors: readonly RaftErrorCode[];
