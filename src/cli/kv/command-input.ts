@@ -11,15 +11,6 @@ import { parseCommandInput } from '../../machines/kv/normalize-command.ts';
 const POLL_MS = 100;
 const LINE_FEED = 0x0a;
 
-const LATER_COMMAND_PATTERN = /\n[ \t]*(?:(?:put|get|delete)[ \t]+\S|\{ *"op" *:)/;
-
-/** Whether a text that is not one JSON document has a key-value command after its first line. */
-export function hasSeveralCommands(bytes: Uint8Array): boolean {
-  const text = decodeTextFile(bytes)?.trim() ?? '';
-  const [firstLine = ''] = text.split('\n', 1);
-  return LATER_COMMAND_PATTERN.test(text) && (!text.startsWith('{') || firstLine.trimEnd().endsWith('}'));
-}
-
 function suggestForFreeText(): readonly string[] {
   const dir = 'echo-data';
   const start = suggest('cluster up', [{ machine: 'echo', dir, 'base-port': 0, detach: true }]);

@@ -1,6 +1,7 @@
 // Normalizes key-value commands that were typed by hand or exported from other tools, before they enter the log.
 
 import { areBytesEqual, encodeUtf8 } from '../../lib/bytes.ts';
+import { suggest } from '../../lib/text/suggestion.ts';
 import { decodeTextFile, SAVE_AS_UTF8_SUGGESTION } from '../../lib/text/text-encoding.ts';
 import { parseKvCommand } from './kv-command.ts';
 
@@ -33,7 +34,9 @@ const PLAIN_PUT_PATTERN = /^put (?!["'`])[!-~]+ /;
 const EXAMINED_PREFIX_BYTES = 128;
 /** Matches a quoted key without spaces. It stays unchanged: a program that writes it also reads it with quotes. */
 const QUOTED_WORD_KEY_PATTERN = /^(put|get|delete) (["'`])\S*\2(?:\s|$)/;
+const LATER_COMMAND_PATTERN = /\n[ \t]*(?:(?:put|get|delete)[ \t]+\S|\{ *"op" *:)/;
 const OPENING_BRACE = 0x7b;
+const LINE_FEED = 0x0a;
 const CARRIAGE_RETURN = 0x0d;
 
 /**
@@ -44,17 +47,28 @@ const CARRIAGE_RETURN = 0x0d;
 export function normalizeCommand(bytes: Uint8Array, isLine: boolean): Uint8Array | CommandInputProblem {
   if (needsNoCorrection(bytes)) return bytes;
   const prefix = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, EXAMINED_PREFIX_BYTES));
-  if (QUOTED_WORD_KEY_PATTERN.test(prefix.toString('latin1'))) return bytes;
+  if (QUOTED_WORD_KEY_PATTERN.test(prefix.toString('latin1'))) return findSeveralCommands(bytes) ?? bytes;
   const input = parseCommandInput(bytes);
   if (input.type === 'command') return !isLine && bytes.at(-1) === CARRIAGE_RETURN ? bytes : input.bytes;
   return input.type === 'problem' && parseKvCommand(bytes).ok ? input : bytes;
+}
+
+/** Finds a later line that is a command, unless the text is one JSON document. A put would store it in its value. */
+function findSeveralCommands(bytes: Uint8Array): CommandInputProblem | undefined {
+  const text = bytes.includes(LINE_FEED) ? decodeTextFile(bytes)?.trim() : undefined;
+  if (text === undefined || !LATER_COMMAND_PATTERN.test(text) || /^\{(?!.*\}\s*\n)/.test(text)) return undefined;
+  return toInputProblem('its lines look like several commands', [
+    `To send one per line, use POST /raft/commands, or: ${suggest('command', ['-'])} < FILE`,
+    `To store such lines as a value, use JSON, PUT /kv/KEY, or: ${suggest('kv put', ['KEY', '-'])} < FILE`,
+  ]);
 }
 
 /** A fast path for the common forms. */
 function needsNoCorrection(bytes: Uint8Array): boolean {
   if (bytes[0] === OPENING_BRACE) return true;
   const prefix = Buffer.from(bytes.buffer, bytes.byteOffset, Math.min(bytes.length, EXAMINED_PREFIX_BYTES));
-  return PLAIN_PUT_PATTERN.test(prefix.toString('latin1')) && !bytes.includes(CARRIAGE_RETURN);
+  const isPlainPut = PLAIN_PUT_PATTERN.test(prefix.toString('latin1'));
+  return isPlainPut && !bytes.includes(CARRIAGE_RETURN) && findSeveralCommands(bytes) === undefined;
 }
 
 /**
@@ -67,6 +81,8 @@ export function parseCommandInput(bytes: Uint8Array): CommandInput {
   if (text === undefined) return toInputProblem('it is not UTF-8', [SAVE_AS_UTF8_SUGGESTION]);
   const normalized = normalizeWhitespace(text);
   if (normalized === '') return { type: 'blank' };
+  const several = findSeveralCommands(bytes);
+  if (several !== undefined) return several;
   if (QUOTED_KEY_PATTERN.test(normalized))
     return toInputProblem('the quotes would become part of the key', [suggestJsonForm(normalized)]);
   if (/^put [^\n]*\r(put|get|delete) /.test(normalized))
@@ -111,6 +127,6 @@ function suggestJsonForm(text: string): string {
   return `Use JSON: ${JSON.stringify({ op, key, value })}`;
 }
 
-function toInputProblem(message: string, suggestions: readonly string[]): CommandInput {
+function toInputProblem(message: string, suggestions: readonly string[]): CommandInputProblem {
   return { type: 'problem', message, suggestions };
 }

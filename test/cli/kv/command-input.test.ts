@@ -1,17 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { CommandValidator, hasSeveralCommands } from '../../../src/cli/kv/command-input.ts';
+import { CommandValidator } from '../../../src/cli/kv/command-input.ts';
 import type { NodeStatus } from '../../../src/client/protocol/schema.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-
-it.each([
-  ['put a 1\r\n\r\ndelete b\r\n', true],
-  ['{"op":"get","key":"a"}\n{"op":"get","key":"b"}', true],
-  ['\nput a 1\n', false],
-  ['put poem one\ngetting longer', false],
-  ['{"op":"txn","changes":[\n{"op":"delete","key":"a"}]}', false],
-])('%j has several commands: %s', (text, expected) => {
-  expect(hasSeveralCommands(encodeUtf8(text))).toBe(expected);
-});
 
 describe('commands for a cluster', () => {
   const clusterWith = (machine: string) => {

@@ -62,7 +62,7 @@ it('a file of several commands is refused, with the command that sends each', as
   writeFileSync(file, 'put several 1\nput second 2');
   expect(await node.run('command', '--file', file)).toMatchObject({
     code: 2,
-    stderr: expect.stringMatching(/raft command - .*< \S+several.txt/),
+    stderr: expect.stringMatching(/raft command - .*< FILE/),
   });
   expect(JSON.parse((await node.run('query', 'get several')).stdout)).toMatchObject({ found: false });
 });

@@ -120,3 +120,15 @@ describe('before it enters the log, a command', () => {
     expect(decodeUtf8(machine.query(encodeUtf8('get a\r')))).toContain('"found":false');
   });
 });
+
+it.each([
+  ['put a 1\r\n\r\ndelete b\r\n', true],
+  ['{"op":"get","key":"a"}\n{"op":"get","key":"b"}', true],
+  ['put "a" 1\nput b 2', true],
+  ['\nput a 1\n', false],
+  ['put poem one\ngetting longer', false],
+  ['{"op":"txn","changes":[\n{"op":"delete","key":"a"}]}', false],
+])('%j has several commands: %s', (text, expected) => {
+  const input = parseCommandInput(encodeUtf8(text));
+  expect(input.type === 'problem' && input.message.includes('several commands')).toBe(expected);
+});
