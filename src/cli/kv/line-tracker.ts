@@ -1,4 +1,4 @@
-import { RaftError, toRaftError } from '../../lib/errors.ts';
+import { createUsageError, RaftError, toRaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { addSuggestions } from '../failure.ts';
@@ -49,6 +49,9 @@ export class LineTracker {
       }
       linesBefore += lines.length;
     }
+    // More often than not, the command before the pipe has failed.
+    if (linesBefore === 0 && !process.stdin.isTTY)
+      throw createUsageError('Standard input is empty. Nothing was sent.', ['If that may happen, add a blank line.']);
   }
 
   /** Records the response to the oldest pending line. `rejection` is the state machine's error, if any. */

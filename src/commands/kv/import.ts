@@ -40,7 +40,9 @@ those that have expired, or were exported with a lease. Up to ${TRANSACTION_ITEM
       description: 'Override the detected format: raft is text, consul has base64 values, and etcd also base64 keys.',
       options: ['raft', 'etcd', 'consul'] as const,
     })(),
-    force: Flags.boolean({ description: 'Import an etcd export even if it is incomplete or has only empty values.' }),
+    force: Flags.boolean({
+      description: 'Accept an input without keys, and an etcd export that is incomplete or has only empty values.',
+    }),
     ...requestFlags,
   };
 

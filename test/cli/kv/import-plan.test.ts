@@ -42,9 +42,9 @@ it.each<[string, readonly unknown[]]>([
   }
 });
 
-it.each(['', '[]', 'null', '{"header":{}}'])('reads the empty export %j', (file) => {
-  expect(plan(file).puts.size).toBe(0);
-  expect([...plan(file).warnings]).toEqual([expect.stringContaining('no keys')]);
+it.each(['', '[]', 'null', '{"header":{}}'])('reads the empty export %j only if forced', (file) => {
+  expect(() => plan(file)).toThrow('The input has no keys');
+  expect(plan(file, { isForced: true }).puts.size).toBe(0);
 });
 
 it('skips a key with a lease even if its value is binary, and keeps the last of two values', () => {
