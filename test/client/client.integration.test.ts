@@ -449,7 +449,7 @@ describe('a client', () => {
     elect(old, [old]);
     const client = clientOf([old]);
     const voters = [{ id: next.id, url: next.url }];
-    await client.changeConfiguration({ voters, learners: [], expectIndex: null, isForced: false });
+    await client.changeConfiguration({ voters, learners: [], expectIndex: null, isForced: true });
     await old.stop();
     elect(next, [next]);
     expect(await client.leader()).toMatchObject({ id: next.id });

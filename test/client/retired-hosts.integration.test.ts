@@ -104,7 +104,7 @@ it('a new watch starts at a member that its client has found', async () => {
   using client = createClient({ servers: [old.url], timeoutMs: 20_000 });
   await client.put('a', 'first');
   const voters = [{ id: nodeId('2'), url: next.url }];
-  await next.client.changeConfiguration({ voters, learners: [], expectIndex: null, isForced: false });
+  await next.client.changeConfiguration({ voters, learners: [], expectIndex: null, isForced: true });
   await old.stop();
   const { index } = await client.put('a', 'moved');
 

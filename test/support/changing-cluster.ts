@@ -9,7 +9,7 @@ import { createClient } from '../../src/client/client.ts';
 import type { RaftClient } from '../../src/client/client-types.ts';
 import type { NodeStatus } from '../../src/client/protocol/schema.ts';
 import { RaftError } from '../../src/lib/errors.ts';
-import { nodeId } from '../../src/raft/model/brands.ts';
+import { logIndex, nodeId } from '../../src/raft/model/brands.ts';
 import type { PeerAddress } from '../../src/raft/model/configuration.ts';
 import { eventually } from './eventually.ts';
 import type { Failpoint } from './failpoint-node.ts';
@@ -92,7 +92,8 @@ export class ChangingCluster {
   /** Asks once. */
   async askForChange(voters: readonly ChangingNode[]): Promise<void> {
     const addresses = voters.map(({ id, url }) => ({ id, url }));
-    const request = { voters: addresses, learners: [], expectIndex: null, isForced: false };
+    const { configuration } = await this.client.status((await this.client.leader()).url);
+    const request = { voters: addresses, learners: [], expectIndex: logIndex(configuration.index), isForced: false };
     await this.client.changeConfiguration(request);
   }
 

@@ -45,7 +45,7 @@ import {
   listStoppedNewVoters,
   suggestUndo,
 } from './fault-tolerance.ts';
-import { describeRetiredServers, listLoopbackWarnings } from './mistakes.ts';
+import { describeRetiredServers, findMassRemoval, listLoopbackWarnings } from './mistakes.ts';
 
 /** The flags of the `raft config` commands that change members. */
 export const membershipChangeFlags = {
@@ -61,6 +61,10 @@ export const membershipChangeFlags = {
     description: `Wait at most this many seconds. Default: ${MEMBERSHIP_CHANGE_TIMEOUT_MS / 1000}.`,
   }),
   ...serverFlags,
+};
+
+export const massRemovalFlags = {
+  yes: Flags.boolean({ description: 'Allow a change that removes most of the healthy voters.' }),
 };
 
 const POLL_MS = 150;
@@ -149,6 +153,21 @@ export abstract class MembershipCommand extends BaseCommand {
     this.printResult(json, () => markStrings([describeResult({ ...change, view }), lines], paragraph));
     this.note(describeVoterChange(change, suggestUndo(change, targetCluster.localCluster?.nodes)));
     this.note(describeRetiredServers(change.view, members));
+  }
+
+  /** Makes `plan` refuse to remove most of the healthy voters without `--yes`. See `findMassRemoval` for `operands`. */
+  protected guardRemoval(
+    flags: { readonly yes: boolean; readonly 'dry-run'?: boolean },
+    plan: MembershipPlanner,
+    operands?: readonly string[],
+  ): MembershipPlanner {
+    return async (view, leader) => {
+      const members = await plan(view, leader);
+      const refusal = flags.yes ? undefined : findMassRemoval(view, members, operands);
+      if (refusal !== undefined && !flags['dry-run']) throw refusal;
+      if (refusal !== undefined) this.note('The change removes most of the healthy voters, so it needs --yes.');
+      return members;
+    };
   }
 
   /** Each warning is printed once, although a plan can run several times. */

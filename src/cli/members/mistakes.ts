@@ -1,5 +1,5 @@
-// Recognizes valid changes that are probably mistakes. Only the command line does: the leader must accept them, because
-// tunnels and moved clusters need them.
+// Recognizes valid changes that are probably mistakes. The leader must accept loopback addresses, because tunnels and
+// moved clusters need them.
 
 import { type ClusterView, getNodeNameOrId } from '../../client/admin/cluster-view.ts';
 import type { Membership } from '../../client/protocol/membership-plan.ts';
@@ -10,7 +10,7 @@ import { isLoopbackUrl } from '../../lib/node-url.ts';
 import { compareNaturally } from '../../lib/text/format.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { type MemberChange, selectChanges } from '../../raft/model/membership-changes.ts';
+import { listMassRemoval, type MemberChange, selectChanges } from '../../raft/model/membership-changes.ts';
 import type { Output } from '../io/output.ts';
 import { warning } from '../io/paragraph.ts';
 import { formatNames, listChanges } from './change-report.ts';
@@ -51,18 +51,17 @@ function usesNetwork({ voters, learners }: Membership): boolean {
 export function findMassRemoval(
   view: ClusterView,
   members: Membership,
-  operands: readonly string[],
+  operands?: readonly string[],
 ): RaftError | undefined {
-  const changes = listChanges(view, members);
-  const healthy = listHealthyVoters(view);
-  const removed = healthy.filter(({ id }) => members.voters.every((voter) => voter.id !== id));
-  if (2 * removed.length <= healthy.length) return undefined;
-  const areAllNew = selectChanges(changes, 'added').length === operands.length;
+  const removed = listMassRemoval(listHealthyVoters(view), members.voters);
+  // No flag allows a cluster without voters.
+  if (removed.length === 0 || members.voters.length === 0) return undefined;
+  const areAllNew = selectChanges(listChanges(view, members), 'added').length === operands?.length;
   return createUsageError(
     `This would remove ${formatNames(removed, view)} from the voters, and leave ${formatNames(members.voters, view)} to vote. Nothing was changed.`,
     [
       'To remove most of the healthy voters, add --yes.',
-      `To add members instead: ${suggest('config add', areAllNew ? operands : ['NODE'])}`,
+      ...(operands ? [`To add members instead: ${suggest('config add', areAllNew ? operands : ['NODE'])}`] : []),
     ],
   );
 }

@@ -53,9 +53,11 @@ function suggestResize(
     part === 'learner' ? 2 : Number(absent.some((node) => node.id === id));
   const surplus = members.toSorted((a, b) => getRank(a) - getRank(b) || getPosition(a) - getPosition(b)).slice(count);
   const names = surplus.map((member) => nodes[getPosition(member)]?.name ?? member.id);
+  const healthy = members.filter((member) => getRank(member) === 0);
+  const yes = healthy.length > 2 * count;
   return suggest(
     surplus.every((member) => getPosition(member) >= 0) ? 'cluster remove' : 'config remove',
-    [...names, { dir: omitDefaultDir(dir) }],
+    [...names, { yes, dir: omitDefaultDir(dir) }],
     `removes ${pluralize(names.length, 'node')}`,
   );
 }

@@ -66,3 +66,12 @@ function indexMembers({ voters, learners }: ComparedMembership) {
     members.map(({ id, url = null, incarnation = null }) => [id, { id, role, url, incarnation }] as const);
   return new Map([...toEntries(voters, 'voter'), ...toEntries(learners, 'learner')]);
 }
+
+/** Returns the `healthy` voters that `voters` leaves out if they are more than half of them, or else none. */
+export function listMassRemoval<Voter extends { readonly id: string }>(
+  healthy: readonly Voter[],
+  voters: readonly { readonly id: string }[],
+): readonly Voter[] {
+  const removed = healthy.filter(({ id }) => voters.every((voter) => voter.id !== id));
+  return 2 * removed.length > healthy.length ? removed : [];
+}

@@ -89,7 +89,7 @@ describe('a cluster of three', () => {
     expect(less.stderr).toMatch(
       /^-n 1 and --base-port 1 were ignored: .* already has a cluster with 3 nodes, from port \d+\.$/m,
     );
-    expect(less.stderr).toContain('  raft cluster remove node2 node3 --dir');
+    expect(less.stderr).toContain('  raft cluster remove node2 node3 --yes --dir');
     expect(JSON.parse(less.stdout).nodes).toHaveLength(3);
   });
 

@@ -157,7 +157,7 @@ describe('the members of a cluster', () => {
       const { phase } = (await cluster.leader()).configuration;
       return phase === 'catching-up';
     });
-    const other = await post('configuration', JSON.stringify({ voters: [{ id: leaderId, url }] }));
+    const other = await post('configuration', JSON.stringify({ voters: [{ id: leaderId, url }], force: true }));
     change.child.kill('SIGINT');
     const { configuration } = await cluster.leader();
     const ended = await change.ended;

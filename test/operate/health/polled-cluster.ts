@@ -92,7 +92,7 @@ export class PolledCluster extends SimCluster {
 
   async setMembers(voters: readonly SimNode[], learners: readonly SimNode[] = []): Promise<void> {
     for (const node of [...voters, ...learners]) if (node.generation === 0) this.start(node);
-    const request = toMembershipRequest({ voters, learners }, null);
+    const request = toMembershipRequest({ voters, learners }, serverOf(this.leader).status().configuration.index);
     await this.watchDuring(serverOf(this.leader).changeConfiguration(request, { timeoutMs: 120_000 }));
   }
 

@@ -275,7 +275,8 @@ it.each(['old', 'new'])('a joint consensus lacks a majority of the %s voters', a
     getNodeStatus(leader)?.configuration.phase === 'joint' &&
     from !== to &&
     [from, to].some((node) => cutOff.includes(node));
-  const request = toMembershipRequest({ voters: missing === 'old' ? voters : three, learners: [] }, null);
+  const { index } = serverOf(leader).status().configuration;
+  const request = toMembershipRequest({ voters: missing === 'old' ? voters : three, learners: [] }, index);
   serverOf(leader)
     .changeConfiguration(request)
     .catch(() => {});

@@ -35,7 +35,7 @@ it.runIf(process.platform === 'linux')(
     };
     const nodes = await Promise.all(urls.map(start));
     await Promise.all(nodes.map((node) => node.ready({ timeoutMs: 60_000 })));
-    const request = { voters: [{ id: nodeId('1'), url: urls[0] }], learners: [], expectIndex: null, isForced: false };
+    const request = { voters: [{ id: nodeId('1'), url: urls[0] }], learners: [], expectIndex: null, isForced: true };
     await eventually('two pods are removed', () => nodes[0]?.client.changeConfiguration(request));
 
     const advice = await eventually('both are reported', async () => {

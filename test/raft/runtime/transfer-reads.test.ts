@@ -29,7 +29,7 @@ async function start(voterCount: number) {
     serverOf(leader).changeConfiguration({
       voters: nodes.map(toAddress),
       learners: cluster.nodes.filter((node) => !nodes.includes(node)).map(toAddress),
-      expectIndex: null,
+      expectIndex: serverOf(leader).status().configuration.index,
       isForced: false,
     });
   const expectReadsDuring = async (change: Promise<unknown>) => {

@@ -11,7 +11,8 @@ describe.each([{ isDryRun: false }, { isDryRun: true }])('just after a crash, wi
     const followers = cluster.nodes.filter((node) => node !== leader);
     const [dead, alive] = [requirePresent(followers[0], 'node'), requirePresent(followers[1], 'node')];
     const change = (voters: SimNode[], options = {}, learners: SimNode[] = []) => {
-      const request = { ...toMembershipRequest({ voters, learners }, null), isDryRun, ...options };
+      const { index } = serverOf(leader).status().configuration;
+      const request = { ...toMembershipRequest({ voters, learners }, index), isDryRun, ...options };
       return outcomeOf(cluster, serverOf(leader).changeConfiguration(request));
     };
     const put = () => outcomeOf(cluster, serverOf(leader).command(Buffer.from('put a 1')));

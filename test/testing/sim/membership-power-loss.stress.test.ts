@@ -85,7 +85,8 @@ async function changeMembers(cluster: SimCluster, activity: Activity, prng: Prng
   await attempt(async () => {
     const leader = cluster.findLeader()?.server;
     if (voters.length === 0 || leader === undefined) return;
-    await leader.changeConfiguration({ voters, learners, expectIndex: null, isForced: false });
+    const expectIndex = leader.status().configuration.index;
+    await leader.changeConfiguration({ voters, learners, expectIndex, isForced: false });
     activity.changes++;
   });
   const pauseMs = nextInteger(prng, 20, 300);

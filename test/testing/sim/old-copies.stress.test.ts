@@ -198,7 +198,7 @@ async function changeMembers(cluster: SimCluster, members: readonly SimNode[]): 
         await leader?.server?.changeConfiguration({
           voters,
           learners: [],
-          expectIndex: null,
+          expectIndex: leader.server.status().configuration.index,
           isForced: false,
         });
       });

@@ -73,7 +73,8 @@ const hasSteppedDown = (node: SimNode) => () => getNodeStatus(node)?.role !== 'l
 
 function setVoters(leader: SimNode, nodes: readonly SimNode[]) {
   const voters = nodes.map(({ id, address }) => ({ id, url: address }));
-  return serverOf(leader).changeConfiguration({ voters, learners: [], expectIndex: null, isForced: false });
+  const expectIndex = serverOf(leader).status().configuration.index;
+  return serverOf(leader).changeConfiguration({ voters, learners: [], expectIndex, isForced: false });
 }
 
 const reserveStop = (leader: SimNode, { id }: SimNode) =>

@@ -19,5 +19,6 @@ export function planChangeAfterCrash(
   const kept = pickRandom(prng, voters);
   const newVoters = members.filter((node) => node === kept || nextChance(prng, 0.5));
   const newLearners = members.filter((node) => !newVoters.includes(node));
-  return { failing, request: toMembershipRequest({ voters: newVoters, learners: newLearners }, null) };
+  const expectIndex = leader.server?.status().configuration.index ?? null;
+  return { failing, request: toMembershipRequest({ voters: newVoters, learners: newLearners }, expectIndex) };
 }
