@@ -29,12 +29,7 @@ export function readMembershipRequest(request: MembershipRequest): MembershipReq
     throw createUsageError('changeConfiguration needs both voters and learners. Nothing was changed.', [
       'List every member that should remain. Pass learners: [] if there are none.',
     ]);
-  // Ignoring `dryRun`, as HTTP calls it, would make the change.
-  const unknown = Object.keys(request).find((name) => !MEMBERSHIP_FIELDS.includes(name));
-  if (unknown !== undefined)
-    throw createUsageError(`changeConfiguration has no field ${JSON.stringify(unknown)}. Nothing was changed.`, [
-      `Its fields are ${MEMBERSHIP_FIELDS.join(', ')}.`,
-    ]);
+  requireKnownFields('changeConfiguration', request, MEMBERSHIP_FIELDS);
   const index = readInteger('expectIndex', request.expectIndex);
   const expectIndex = index === undefined ? null : logIndex(index);
   const [voters, learners] = [readPeers('voters', request.voters), readPeers('learners', request.learners)];
@@ -42,5 +37,15 @@ export function readMembershipRequest(request: MembershipRequest): MembershipReq
 }
 
 export function readReservationRequest(request: ReservationRequest): ReservationRequest {
+  requireKnownFields('reserveStop', request, ['id', 'ttlMs', 'owner', 'isShared']);
   return { ...request, id: readNodeId(request?.id), ttlMs: readInteger('ttlMs', request.ttlMs) ?? request.ttlMs };
+}
+
+/** Ignoring a field such as `dryRun`, as HTTP calls it, would make the change. */
+function requireKnownFields(call: string, request: object | undefined, fields: readonly string[]): void {
+  const unknown = Object.keys(request ?? {}).find((name) => !fields.includes(name));
+  if (unknown !== undefined)
+    throw createUsageError(`${call} has no field ${JSON.stringify(unknown)}. Nothing was changed.`, [
+      `Its fields are ${fields.join(', ')}.`,
+    ]);
 }
