@@ -4,11 +4,11 @@ import { existsSync } from 'node:fs';
 import { parseNodeUrls } from '../../client/addresses.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { getDefaultScheme } from '../../lib/node-url.ts';
+import { checkBackupDestination } from '../../lib/sys/check-path.ts';
 import { getTlsFilesFromEnv, type ServerFlags } from '../cluster/cluster-flags.ts';
 import { requiredArgument } from '../flags/arguments.ts';
 import { parseDurationMs } from '../flags/duration.ts';
 import { parseDirectory } from '../flags/parse-values.ts';
-import { checkBackupDestination } from '../io/check-path.ts';
 
 export const backupArgument = { backup: requiredArgument('The backup directory.', parseDirectory) };
 export const backupDestinationArgument = {

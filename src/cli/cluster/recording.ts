@@ -3,6 +3,7 @@
 
 import * as Flags from '@oclif/core/flags';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { checkDestination } from '../../lib/sys/check-path.ts';
 import { getLocalZone } from '../../lib/sys/time-zone.ts';
 import { formatDuration } from '../../lib/text/format.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
@@ -16,14 +17,13 @@ import { buildPageData } from '../../operate/recording/page/page-data.ts';
 import type { Recording } from '../../operate/recording/read-recording.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
-import { checkDestination, checkPath } from '../io/check-path.ts';
 import { writeNewFile } from '../io/new-file.ts';
 
 /** A flag for a recording's file. Rejects `-`, because standard output carries the screen or the report. */
 export const recordingFileFlag = Flags.custom<string, { readonly isInput?: boolean }>({
   helpValue: 'FILE',
   parse: async (text, _context, { isInput = false }) => {
-    if (text !== STDIO_PATH) return isInput ? checkPath(text) : checkDestination(text);
+    if (text !== STDIO_PATH) return isInput ? text : checkDestination(text);
     throw createUsageError('Expected a file, not - (standard input or output).', ['For a file with this name: ./-']);
   },
 });

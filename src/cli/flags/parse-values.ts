@@ -3,7 +3,7 @@
 import { isIP } from 'node:net';
 import { parseNodeUrl } from '../../client/addresses.ts';
 import { createInvalidValueError, createUsageError } from '../../lib/errors.ts';
-import { checkDestination, checkPath } from '../io/check-path.ts';
+import { checkDestination } from '../../lib/sys/check-path.ts';
 
 /** The file name that stands for standard input when reading, and for standard output when writing. */
 export const STDIO_PATH = '-';
@@ -17,9 +17,9 @@ export function parseWholeNumber(text: string, { min, max }: Limits): number {
   throw createInvalidValueError(`a whole number from ${min} to ${max}`, text);
 }
 
-/** Parses the path of a directory. Rejects `-`, because a stream cannot be a directory. May print a warning. */
+/** Parses the path of a directory. Rejects `-`, because a stream cannot be a directory. */
 export function parseDirectory(text: string): string {
-  if (text !== STDIO_PATH) return checkPath(text);
+  if (text !== STDIO_PATH) return text;
   throw createUsageError('Expected a directory, not - (standard input or output).', [
     'For a directory with this name: ./-',
   ]);

@@ -6,12 +6,13 @@ import { renderReadyCluster } from '../../cli/cluster/ready-lines.ts';
 import { setUpCluster } from '../../cli/cluster/set-up-cluster.ts';
 import { countFlag, dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
-import { parseDestinationDirectory } from '../../cli/flags/parse-values.ts';
+import { parseDirectory } from '../../cli/flags/parse-values.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { describeIgnoredFlags } from '../../cli/node/ignored-flags.ts';
 import { formatOutputLine } from '../../cli/node/output-line.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { ELECTION_TIMEOUT_RANGE_MS, MEMBERS_MAX } from '../../lib/limits.ts';
+import { checkDataDirectory } from '../../lib/sys/check-path.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Cluster } from '../../operate/local/cluster-format.ts';
 import { isRemovedNode, readLocalClusterStatus } from '../../operate/local/cluster-status.ts';
@@ -49,7 +50,7 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
       max: MEMBERS_MAX,
       description: `Number of nodes in a new cluster. Default: ${CLUSTER_DEFAULTS.count}.`,
     }),
-    dir: { ...dirFlags.dir, parse: async (text: string) => parseDestinationDirectory(text) },
+    dir: { ...dirFlags.dir, parse: async (text: string) => parseDirectory(checkDataDirectory(text)) },
     'base-port': integerFlag({
       min: 0,
       max: 65_535,

@@ -3,7 +3,6 @@ import { prose } from '../../cli/base-command.ts';
 import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
-import { checkDestination } from '../../cli/io/check-path.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
 import { printWarning } from '../../cli/io/paragraph.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
@@ -18,6 +17,7 @@ import { createLogProgress } from '../../inspect/log/progress.ts';
 import { type ExportCounters, exportAsText, exportPeterbourgonLog } from '../../inspect/tools/report/export.ts';
 import { exportParquet } from '../../inspect/tools/report/export-parquet.ts';
 import { createUsageError } from '../../lib/errors.ts';
+import { checkDestination } from '../../lib/sys/check-path.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 

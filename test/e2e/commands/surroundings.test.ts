@@ -12,13 +12,13 @@ import { createEnvironment } from './runner.ts';
 it.each([
   ['a directory', '~/tls', ['tls', 'init']],
   ['a file', '"log.csv"', ['log', 'export', fixturePath('seed-log/mixed.log'), '--output']],
-])('creates %s whose path looks unexpanded, with a warning', async (_, path, args) => {
+])('creates %s whose path looks unexpanded only after ./', async (_, path, args) => {
   const cwd = temporaryDirectory();
-  const { code, stderr } = await raft([...args, path], { cwd });
 
-  expect(stderr).toMatch(/^Warning: .* looks unexpanded/);
-  expect(stderr).toContain(join(cwd, path));
-  expect([code, existsSync(join(cwd, path))]).toEqual([0, true]);
+  expect(await raft([...args, path], { cwd })).toMatchObject({ code: 2, stderr: expect.stringContaining('expand') });
+  expect(existsSync(join(cwd, path))).toBe(false);
+  expect(await raft([...args, `./${path}`], { cwd })).toMatchObject({ code: 0 });
+  expect(existsSync(join(cwd, path))).toBe(true);
 });
 
 const LOG = fixturePath('seed-log/mixed.log');

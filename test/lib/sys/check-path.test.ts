@@ -1,15 +1,9 @@
 import { mkdirSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { join } from 'node:path';
 import type { Command } from '@oclif/core/command';
-import { expect, it, vi } from 'vitest';
-import { checkDestination, checkPath } from '../../../src/cli/io/check-path.ts';
+import { expect, it } from 'vitest';
+import { checkDataDirectory, checkDestination } from '../../../src/lib/sys/check-path.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-
-function listWarnings(path: string): readonly unknown[] {
-  using write = vi.spyOn(process.stderr, 'write').mockReturnValue(true);
-  expect([checkPath(path), checkPath(path)]).toEqual([path, path]);
-  return write.mock.calls.map(([text]) => text);
-}
 
 it.each([
   '~/data',
@@ -22,22 +16,25 @@ it.each([
   '/srv/data # the big disk',
   '/srv/data\r',
   '/srv/data ',
-])('warns once of %j, with its absolute path', (path) => {
-  expect(listWarnings(path)).toEqual([expect.stringContaining(resolve(path))]);
+])('refuses %j, unless it follows ./', (path) => {
+  expect(() => checkDestination(path)).toThrow('which raft does not expand');
+  expect(checkDestination(`./${path}`)).toBe(`./${path}`);
 });
 
-it.each(['data', './~/data', '/srv/data~', "/srv/ann's data", '/srv/disk#2', '/srv/100%'])('accepts %j', (path) => {
-  expect(listWarnings(path)).toEqual([]);
+it.each(['data', '/srv/data~', "/srv/ann's data", '/srv/disk#2', '/srv/100%'])('accepts %j', (path) => {
+  expect(checkDestination(path)).toBe(path);
 });
 
 it('does not print a key that was passed as a path', () => {
-  expect(listWarnings('"-----BEGIN PRIVATE KEY-----\nMIGHAgEAMBMGByqGSM49\n-----END PRIVATE KEY-----"')).toEqual([]);
+  const key = '"-----BEGIN PRIVATE KEY-----\nMIGHAgEAMBMGByqGSM49\n-----END PRIVATE KEY-----"';
+  expect(() => checkDestination(key)).toThrow(/^(?!.*MIGH)/s);
 });
 
-it('accepts a path that exists, and a plain name in it', () => {
+it('accepts a directory that exists, and a plain name in it', () => {
   const path = join(temporaryDirectory(), '$HOME');
+  expect(() => checkDataDirectory(path)).toThrow('which raft does not expand');
   mkdirSync(path);
-  expect([...listWarnings(path), ...listWarnings(join(path, 'node1'))]).toEqual([]);
+  for (const each of [path, join(path, 'node1')]) expect(checkDataDirectory(each)).toBe(each);
 });
 
 it.each([
@@ -52,20 +49,19 @@ it.each([
   'raft@nightly-01:45:00.snap',
   'raft@2027.01.04.01:45/node1',
 ])('takes %j for a name with a time of day', (path) => {
-  expect(listWarnings(path)).toEqual([]);
   expect(checkDestination(path)).toBe(path);
 });
 
-it.each(['me@nas01:22/raft', 'me@backup-01:04-01-2027.snap'])(
-  'accepts %j with a warning: it may have a host',
-  (path) => {
-    expect(listWarnings(path)).toEqual([expect.stringContaining('is on this host')]);
-    expect(checkDestination(path)).toBe(path);
-  },
-);
-
 it.each([
   's3:/bucket',
+  'nas:backups/raft',
+  'nas:',
+  'nas:~/raft',
+  'nas:2027-01-04.snap',
+  '10.0.0.5:04.snap',
+  'me@[fd00::1]:raft',
+  'me@nas01:22/raft',
+  'me@backup-01:04-01-2027.snap',
   'host:/srv/b',
   'me@10.0.0.1:backups',
   's3://bucket/raft-2027-01-04.snap',
@@ -79,14 +75,12 @@ it.each([
   expect(() => checkDestination(path)).toThrow('raft writes only to local paths');
 });
 
-it('warns once of a name that may be an address', () => {
-  expect(listWarnings('remote:bucket/raft')).toEqual([expect.stringContaining('is on this host')]);
-  expect(listWarnings('remote:bucket/raft')).toEqual([]);
-});
-
-it.each(['./s3://bucket', 'C://data', 'backup-12:00'])('takes the destination %j for a path', (path) => {
-  expect(checkDestination(path)).toBe(path);
-});
+it.each(['./s3://bucket', 'C://data', 'backup-12:00', 'backups/nas:raft'])(
+  'takes the destination %j for a path',
+  (path) => {
+    expect(checkDestination(path)).toBe(path);
+  },
+);
 
 /** Parses `text` as the value of one argument or flag of the command in `src/commands/<file>.ts`. */
 async function parseAs(file: string, name: string, text: string): Promise<unknown> {
