@@ -64,7 +64,9 @@ export interface NodeReport {
   /** Present if the node has TLS, but also serves anonymous clients without it. */
   readonly acceptsPlain?: boolean | undefined;
   /** Present if the node has a deny list. Lists of the same names have the same digest. */
-  readonly denyList?: { readonly count: number; readonly digest: string } | undefined;
+  readonly denyList?:
+    | { readonly count: number; readonly digest: string; readonly unclearLine?: number | undefined }
+    | undefined;
 }
 
 /** The calls that clients sent to a node over HTTP. A forwarded call counts only on the node that first received it. */

@@ -1,4 +1,5 @@
 import { readFile, stat } from 'node:fs/promises';
+import { stripVTControlCharacters } from 'node:util';
 import { RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { CALLER_NAME_BYTES_MAX, DENY_FILE_BYTES_MAX } from '../../lib/limits.ts';
@@ -24,9 +25,12 @@ export async function readDenyFile(file: string): Promise<string> {
 /** The comment in `old-job # left in May`. */
 const COMMENT_PATTERN = /#|\/\//;
 const SEPARATORS = new RegExp(`${COMMENT_PATTERN.source}|[,;]`, 'g');
+const LINE_BREAK = /\r\n|[\r\n\u0085\u2028\u2029]/;
+const WORDS = /[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.@-]*/gu;
+const PLAIN_NAME = /^(node )?[\p{L}\p{N}_][\p{L}\p{M}\p{N}_.@-]{0,63}$/u;
 
 export function parseDeniedLines(text: string): ReadonlySet<string> {
-  const lines = text.split(/[\r\n\u0085\u2028\u2029]/).map(normalizeName);
+  const lines = text.split(LINE_BREAK).map(normalizeName);
   return new Set(lines.filter((name) => name !== '').sort());
 }
 
@@ -35,7 +39,26 @@ export function listNamesInLine(line: string): readonly string[] {
   const starts = [...line.slice(0, CALLER_NAME_BYTES_MAX + 1).matchAll(SEPARATORS)].map(({ index }) =>
     line.slice(0, index),
   );
-  return [line, ...starts, ...listPlainParts(line)].map(normalizeName).filter((name) => name !== '');
+  const { quoted = '', words } = splitLine(line);
+  const names = [...listPlainParts(line), words[0] ?? ''];
+  const stems = names.map((name) => name.replace(/\.pem$/, ''));
+  return [...new Set([line, ...starts, quoted, ...names, ...stems])].map(normalizeName).filter((name) => name !== '');
+}
+
+/** Returns the number of the first line that may not deny what its author meant, such as `ann bob` or a token. */
+export function findUnclearLine(text: string): number | undefined {
+  const index = text.split(LINE_BREAK).findIndex((each) => {
+    const line = normalizeName(each);
+    if (listPlainParts(line).every((part) => PLAIN_NAME.test(part))) return false;
+    const { quoted, words } = splitLine(line);
+    return quoted === undefined && (words.length > 1 || words.some((word) => !PLAIN_NAME.test(word)));
+  });
+  return index === -1 ? undefined : index + 1;
+}
+
+function splitLine(line: string): { readonly quoted: string | undefined; readonly words: readonly string[] } {
+  const [text = ''] = stripVTControlCharacters(line).split(COMMENT_PATTERN, 1);
+  return { quoted: /^"([^"]{1,64})"\s*$/.exec(text)?.[1], words: text.match(WORDS) ?? [] };
 }
 
 /** Returns the names between the commas or semicolons of a line, without its comment. */

@@ -4,7 +4,14 @@ import { getErrorMessage } from '../../lib/errors.ts';
 import { createSafeLogger, type Logger } from '../../lib/logger.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { listNamesInLine, listPlainParts, normalizeName, parseDeniedLines, readDenyFile } from './deny-file.ts';
+import {
+  findUnclearLine,
+  listNamesInLine,
+  listPlainParts,
+  normalizeName,
+  parseDeniedLines,
+  readDenyFile,
+} from './deny-file.ts';
 import type { Caller } from './roles.ts';
 
 const POLL_INTERVAL_MS = 1_000;
@@ -30,6 +37,7 @@ export class DenyList {
   #lines: ReadonlySet<string> = new Set();
   #names: ReadonlySet<string> = new Set();
   #digest = '';
+  #unclearLine: number | undefined;
 
   private constructor(file: string, logger: Logger) {
     this.#file = file;
@@ -46,8 +54,8 @@ export class DenyList {
   }
 
   /** Equal on nodes that refuse the same names, whatever the order and encoding of their files. */
-  get summary(): { readonly count: number; readonly digest: string } {
-    return { count: this.#lines.size, digest: this.#digest };
+  get summary(): { readonly count: number; readonly digest: string; readonly unclearLine?: number | undefined } {
+    return { count: this.#lines.size, digest: this.#digest, unclearLine: this.#unclearLine };
   }
 
   /** Returns false for a listed client. Otherwise remembers its connection, to close it if it is listed later. */
@@ -131,11 +139,8 @@ export class DenyList {
       this.#logger.warn(
         `${JSON.stringify(name.slice(0, 64))} has left the deny file ${this.#file}, and is admitted again.`,
       );
-    // Another CA may issue such a name, but more often it is several names, a file name or a token.
-    const odd = parts.find((name) => !/^(node )?[\w.@-]{1,64}$/.test(name) || name.endsWith('.pem'));
-    if (odd !== undefined)
-      this.#logger.warn(
-        `Check ${JSON.stringify(odd.slice(0, 64))} in ${this.#file}: it is taken as one client's name.`,
-      );
+    this.#unclearLine = findUnclearLine(text);
+    if (this.#unclearLine !== undefined)
+      this.#logger.warn(`Check line ${this.#unclearLine} of ${this.#file}: it is not one name, and may miss a client.`);
   }
 }

@@ -73,6 +73,7 @@ const RULES: readonly HealthRule[] = [
   machineRules.findUnnamedMachines,
   addressRules.findPlaintextNodes,
   addressRules.findDifferentDenyLists,
+  addressRules.findUnclearDenyLines,
   heapRules.findFillingHeaps,
   latencyRules.findUnwantedLeader,
   conflictRules.findKeptCopies,

@@ -2,7 +2,13 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { DENY_FILE_BYTES_MAX } from '../../../src/lib/limits.ts';
-import { listNamesInLine, listPlainParts, parseDeniedLines, readDenyFile } from '../../../src/net/tls/deny-file.ts';
+import {
+  findUnclearLine,
+  listNamesInLine,
+  listPlainParts,
+  parseDeniedLines,
+  readDenyFile,
+} from '../../../src/net/tls/deny-file.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 async function readNames(content: string | Buffer) {
@@ -43,6 +49,14 @@ it.each([
   ['old-job, ann,bob,', ['old-job', 'ann', 'bob'], []],
   ['Li, Éva # left', ['Li, Éva', 'Li, Éva # left'], ['left']],
   ['team#1 # left', ['team#1'], ['1']],
+  ['old-job (leaked)', ['old-job', 'old-job (leaked)'], ['leaked']],
+  ['old-job\t2027-01-04', ['old-job'], ['2027-01-04']],
+  ['- "old-job"', ['old-job'], []],
+  ['\x1b[31mold-job\x1b[0m', ['old-job'], ['31mold-job']],
+  ["'old-job.pem' # left", ['old-job', 'old-job.pem'], ['old']],
+  ['ann.pem, bob.pem', ['ann', 'bob'], []],
+  ['"Éva Li" # left', ['Éva Li'], ['va', 'Li']],
+  ['// old-job', [], ['old-job']],
   ['# old-job, ann', [], ['old-job', 'ann', '']],
 ])('the line %j denies %j, but not %j', (line, denied, spared) => {
   expect(listNamesInLine(line)).toEqual(expect.arrayContaining(denied));
@@ -51,4 +65,23 @@ it.each([
 
 it('a stray separator adds no name', () => {
   expect(listPlainParts('ann, ;bob, # left')).toEqual(['ann', 'bob']);
+});
+
+it.each(['ann bob', 'old-job (leaked)', 'old-job\t2027-01-04', 'tls/old-job.pem', 'ann, "bob"', 'x'.repeat(200)])(
+  'the line %j is unclear',
+  (line) => expect(findUnclearLine(`# Revoked clients\r\n\r\n${line}\r\n`)).toBe(3),
+);
+
+it('lines whose words are all understood are clear', () => {
+  const lines = [
+    'ann # left in May',
+    'ann, bob; eve // left',
+    '- ann',
+    '"ann"',
+    'ann.pem',
+    'node 3',
+    '"Li, Éva"',
+    '---',
+  ];
+  expect(findUnclearLine(lines.join('\n'))).toBeUndefined();
 });

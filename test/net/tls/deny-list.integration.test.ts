@@ -137,10 +137,10 @@ it('the last list holds while the file is missing, and follows renames and links
 });
 
 it('the setting is saved as an absolute path until it is unset, and needs TLS and the file', async () => {
-  const { dataDir, denyFile, tls, warnings, start, send } = await prepare('ann\nbob.pem');
+  const { dataDir, denyFile, tls, warnings, start, send } = await prepare('ann\neve bob');
   await expect(start({ denyFile })).rejects.toMatchObject({ code: 'usage' });
   await (await start({ tls, acceptPlain: true, denyFile: relative('.', denyFile) })).stop();
-  expect(warnings.join()).toMatch(/Check "bob.pem"/);
+  expect(warnings.join()).toMatch(/Check line 2 of/);
   expect(await readStartupSettings(dataDir)).toMatchObject({ denyFile });
 
   const restarted = await start({ tls, denyFile: '' });

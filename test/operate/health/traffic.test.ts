@@ -126,6 +126,13 @@ describe('deny lists', () => {
     expect(observe(serve()).problems).toEqual([]);
   });
 
+  it('are a problem if a line is unclear, even if they are equal', () => {
+    const unclear = { denyList: { count: 1, digest: 'a', unclearLine: 4 } };
+    expect(observe(unclear, unclear, unclear).problems).toMatchObject([
+      { code: 'deny-line-unclear', nodes: ['node1', 'node2', 'node3'], message: expect.stringContaining('Line 4') },
+    ]);
+  });
+
   it.each([
     ['differs', deny('b'), 'node1 has another list of 1 name', 'Give'],
     ['is missing', serve(), 'node1 has no list', 'Give'],

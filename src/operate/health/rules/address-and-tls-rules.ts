@@ -303,3 +303,15 @@ export function findDifferentDenyLists({ nodes }: Observation): readonly Finding
   const message = `The deny lists differ, so a denied client may still have access: ${parts.join('; ')}.`;
   return [{ code: 'deny-lists-differ', nodes: groups.slice(1).flatMap(({ group }) => group), message, suggestions }];
 }
+
+/** Shows only the number of the line, which may hold a token. */
+export function findUnclearDenyLines({ nodes }: Observation): readonly Finding[] {
+  const unclear = nodes.filter(isRunning).filter(({ report }) => report.denyList?.unclearLine !== undefined);
+  const groups = Map.groupBy(unclear, ({ report }) => report.denyList?.unclearLine);
+  return [...groups].map(([line, group]) => ({
+    code: 'deny-line-unclear',
+    nodes: group,
+    message: `Line ${line} of the deny file of ${formatNodeNames(group)} is not one name, so a client may still have access.`,
+    suggestions: ['Write one name a line, in double quotes if it has spaces, and put # before a remark.'],
+  }));
+}
