@@ -15,6 +15,7 @@ import {
   CLIENT_ROLES,
   describeScope,
   findOverlapProblem,
+  findPartialPrefix,
   findScopeProblem,
   isSameCaller,
   listScopeWarnings,
@@ -66,6 +67,9 @@ client commands also read its path from RAFT_TLS. The log records the client's n
       multiple: true,
       multipleNonGreedy: true,
     }),
+    'partial-prefix': Flags.boolean({
+      description: 'Allow a prefix that ends in a letter or digit: tenant-1 also covers tenant-12/.',
+    }),
     node: Flags.custom<NodeId>({
       description: 'ID of a node, instead of a NAME.',
       helpValue: 'ID',
@@ -93,6 +97,7 @@ client commands also read its path from RAFT_TLS. The log records the client's n
     const directory = resolveCaDirectory(flags.ca);
     for (const warning of listScopeWarnings(identity)) printWarning(warning);
     if (flags.token) {
+      if (!flags['partial-prefix']) refusePartialPrefix(identity);
       const signer = CertificateAuthority.openForTokens(directory);
       const token = signer.issueToken(identity, days);
       if (signer.endsMs < Date.now() + days * DAY_MS)
@@ -114,6 +119,8 @@ client commands also read its path from RAFT_TLS. The log records the client's n
           ],
         },
       );
+    // Issuing a certificate again renews it, and grants nothing new.
+    if (existing === undefined && !flags['partial-prefix']) refusePartialPrefix(identity);
     const oldHosts = existing?.hosts ?? [];
     const file = await authority.issueFile(fileName, { ...identity, hosts: hosts ?? oldHosts, days });
     const rows = readLeafCertificates([file]);
@@ -133,6 +140,15 @@ function addScope(caller: Caller, prefixes: string[] | undefined, readPrefixes: 
   const problem = findScopeProblem(caller.role, scope) ?? findOverlapProblem(caller.role, scope);
   if (problem !== undefined) throw createUsageError(problem);
   return { ...caller, scope };
+}
+
+function refusePartialPrefix(caller: Caller): void {
+  const prefix = findPartialPrefix(caller);
+  if (prefix === undefined) return;
+  const [given, longer, complete] = ['', '2/', '/'].map((end) => JSON.stringify(prefix + end));
+  throw createUsageError(`The prefix ${given} would also cover keys such as ${longer}. Nothing was issued.`, [
+    `Write ${complete}, or add --partial-prefix if you mean all of them.`,
+  ]);
 }
 
 function resolveIdentity(

@@ -60,6 +60,11 @@ export function findOverlapProblem(role: Role, scope: Scope): string | undefined
   return `${JSON.stringify(inner)} cannot be read-only, because it is inside ${JSON.stringify(findCoveringPrefix(scope, inner))}. Give --prefix only for the keys that the client may write.`;
 }
 
+/** Returns a prefix that ends within a word, as `tenant-1` does, which also covers `tenant-12/`. */
+export function findPartialPrefix({ scope }: Caller): string | undefined {
+  return scope && listPrefixes(scope).find((prefix) => /[\p{L}\p{M}\p{N}]$/u.test(prefix));
+}
+
 function listPrefixes({ prefixes, readPrefixes }: Scope): readonly string[] {
   return [...new Set([...prefixes, ...readPrefixes])];
 }

@@ -1,4 +1,4 @@
-import { writeFileSync } from 'node:fs';
+import { existsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
@@ -24,7 +24,13 @@ it.each([
   ['the most', Array.from({ length: 31 }, (_, i) => `${100 + i}${'请'.repeat(21)}`)],
 ])('%s prefixes reach a route, also after a renewal', async (_, prefixes) => {
   const { directory, issue, nodeOptions, file, ca } = await prepare();
-  const args = [...WRITER, ...prefixes.map((prefix) => `--prefix=${prefix}`), '--read-prefix', 's/'];
+  const args = [
+    ...WRITER,
+    '--partial-prefix',
+    ...prefixes.map((prefix) => `--prefix=${prefix}`),
+    '--read-prefix',
+    's/',
+  ];
   const caller = { name: 'app', role: 'write', scope: { prefixes, readPrefixes: ['s/'] } };
   expect(JSON.parse((await issue(...args, '--json')).stdout)).toMatchObject(caller);
   const token = (await issue(...args, '--token')).stdout.trim();
@@ -51,6 +57,22 @@ it('an invalid scope is a usage error', async () => {
     ['32 prefixes', ...WRITER, ...Array.from({ length: 33 }, (_, i) => `--prefix=${i}`)],
   ] as const)
     expect(await issue(...args)).toMatchObject({ code: 2, stderr: expect.stringContaining(message) });
+});
+
+it('a new credential needs a flag for a prefix that ends within a word, but its renewal does not', async () => {
+  const { issue, file } = await prepare();
+  for (const args of [
+    ['--prefix', 'tenant-1'],
+    ['--read-prefix', 'tenant-1', '--token'],
+  ])
+    expect(await issue(...WRITER, ...args)).toMatchObject({
+      code: 2,
+      stdout: '',
+      stderr: expect.stringContaining('"tenant-1/", or add --partial-prefix'),
+    });
+  expect(existsSync(file)).toBe(false);
+  expect((await issue(...WRITER, '--prefix', 'tenant-1', '--partial-prefix')).code).toBe(0);
+  expect((await issue(...WRITER, '--prefix', 'tenant-1')).code).toBe(0);
 });
 
 it('a scoped certificate is not widened by a forgotten flag, and cannot run a node', async () => {
