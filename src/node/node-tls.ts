@@ -47,6 +47,5 @@ export async function loadNodeTls(
     logger.warn(
       'With --accept-plain, anyone can connect without TLS and read or change all data. To require TLS, give all members https:// addresses, and restart without that flag.',
     );
-  if (denyFile === undefined) return { credentials, acceptsPlain };
   return { credentials, acceptsPlain, denyList: await DenyList.open(denyFile, logger, signal) };
 }

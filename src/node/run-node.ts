@@ -12,6 +12,7 @@ import { type Life, type NodeOptions, openNode, type RunNodeOptions, type Runnin
 import { SupersededError, stayOut } from './recovery/successor.ts';
 import { type Start, waitToRejoin } from './recovery/wait-to-rejoin.ts';
 import { requireReady } from './routes/routes.ts';
+import { loadSharedDenyLists } from './shared-deny-lists.ts';
 import { WaitReason } from './wait-reason.ts';
 import { serveWhileWaiting } from './waiting-node.ts';
 
@@ -30,6 +31,8 @@ export async function runNode(options: NodeOptions, runOptions: RunNodeOptions):
       if (finished !== undefined)
         options.logger.warn(`Finished an interrupted ${finished.cause.type} in ${options.dataDir}.`);
       const tls = await loadNodeTls(options.tls, options, exited.signal);
+      if (tls?.denyList)
+        await loadSharedDenyLists(tls.denyList, disk, options.forgottenDenyLists ?? [], options.logger);
       return await alternate({ ...runOptions, options, disk, lock, tls, waitReason: new WaitReason(options.logger) });
     } finally {
       exited.abort();

@@ -12,7 +12,7 @@ const GROUPS: Readonly<Record<string, readonly [string, ...string[]]>> = {
   FILTER: ['where', 'from', 'to', 'since', 'until', 'term', 'kind', 'grep', 'tail'],
   ETCD: ['wal-dir', 'backup', 'audit-log', 'encryption-config'],
   MEMBERSHIP: ['auto-join', 'learner', 'standby', 'moved', 'identity-from-hostname', 'cluster-id', 'established'],
-  SECURITY: ['accept-plain', 'tls', 'insecure', 'allowed-hosts', 'deny-file', 'no-deny-file'],
+  SECURITY: ['accept-plain', 'tls', 'insecure', 'allowed-hosts', 'deny-file', 'no-deny-file', 'forget-deny-list'],
   TUNING: [
     'heartbeat-ms',
     'election-timeout-ms',

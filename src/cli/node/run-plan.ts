@@ -14,6 +14,7 @@ export type RunFlags = { readonly 'data-dir': string } & Pick<
   'id' | 'name' | 'listen' | 'advertise' | 'peers' | 'insecure'
 > &
   Pick<NodeOptions, 'moved'> &
+  Optional<'forget-deny-list', NodeOptions['forgottenDenyLists']> &
   Optional<'machine' | 'deny-file' | 'cluster-id' | 'output-file' | 'network-file', string> &
   Optional<'join' | 'tls' | 'allowed-hosts', readonly string[]> &
   Optional<'election-timeout-ms' | 'heartbeat-ms' | 'accept-replay', number> &
@@ -47,6 +48,7 @@ export function planNodeRun(
       networkFile: flags['network-file'],
       quickHttp: !flags['no-quick-http'],
       moved: flags.moved,
+      forgottenDenyLists: flags['forget-deny-list'],
       acceptReplay: flags['accept-replay'],
       // With `--established`, an empty data directory means data loss, unless a saved `join` is still unfinished.
       blankDirectory: flags.established && saved?.join === undefined ? 'refuse' : 'initialize',

@@ -21,7 +21,7 @@ type OmittedFlag =
   // A join replaces these ways to start.
   | ('peers' | 'auto-join' | 'established' | 'cluster-id' | 'moved' | 'accept-replay')
   // The settings already show their effect.
-  | ('identity-from-hostname' | 'no-deny-file' | 'no-avoid-leading')
+  | ('identity-from-hostname' | 'no-deny-file' | 'forget-deny-list' | 'no-avoid-leading')
   // Only `raft cluster` and tests pass these.
   | ('supervised' | 'output-file' | 'network-file');
 

@@ -67,6 +67,8 @@ export interface NodeReport {
   readonly denyList?:
     | { readonly count: number; readonly digest: string; readonly unclearLine?: number | undefined }
     | undefined;
+  /** A name that the member `listedBy` denies, and that the node's own deny file lacks. The node denies it too. */
+  readonly denyGap?: { readonly name: string; readonly listedBy: string } | undefined;
 }
 
 /** The calls that clients sent to a node over HTTP. A forwarded call counts only on the node that first received it. */

@@ -15,7 +15,7 @@ export class HttpAgents {
 
   constructor(
     agentOptions: AgentOptions,
-    credentials: ClientCredentials | undefined,
+    credentials: Pick<ClientCredentials, 'agent'> | undefined,
     expectedCluster?: ExpectedCluster,
   ) {
     const options = { ...agentOptions, lookup: lookUpHost };

@@ -32,6 +32,8 @@ export const PATHS = {
   /** Reserves the right to stop a node, so that concurrent operators do not break the quorum. */
   reserve: '/raft/reserve',
   readIndex: '/raft/readindex',
+  /** The lines of a node's own deny file, for the other members. */
+  denyList: '/raft/denylist',
   watch: '/raft/watch',
   status: '/raft/status',
   stats: '/raft/stats',

@@ -36,22 +36,38 @@ export function parseDeniedLines(text: string): ReadonlySet<string> {
 
 /** A name from another CA may itself contain a comma or `#`, so a line denies every name that it can mean. */
 export function listNamesInLine(line: string): readonly string[] {
+  // Most lines are one name, and a long file would otherwise delay heartbeats.
+  if (isBareName(line)) return [line];
   const starts = [...line.slice(0, CALLER_NAME_BYTES_MAX + 1).matchAll(SEPARATORS)].map(({ index }) =>
     line.slice(0, index),
   );
   const { quoted = '', words } = splitLine(line);
   const names = [...listPlainParts(line), words[0] ?? ''];
-  const stems = names.map((name) => name.replace(/\.pem$/, ''));
-  return [...new Set([line, ...starts, quoted, ...names, ...stems])].map(normalizeName).filter((name) => name !== '');
+  return [...new Set([line, ...starts, quoted, ...names, ...names.map(stripPem)])]
+    .map(normalizeName)
+    .filter((name) => name !== '');
 }
+
+/** Returns the likeliest names of a line, for messages. It omits a word that is too long, which may be a token. */
+export function listClientsInLine(line: string): readonly string[] {
+  if (isBareName(line)) return [line];
+  const { quoted, words } = splitLine(line);
+  if (quoted !== undefined) return [normalizeName(quoted)];
+  const parts = listPlainParts(line);
+  return (parts.every(isPlainName) ? parts : words.slice(0, 1).filter(isPlainName)).map(stripPem);
+}
+
+const isPlainName = (text: string) => PLAIN_NAME.test(text);
+const isBareName = (line: string) => /^\w[\w@-]{0,63}$/.test(line);
+const stripPem = (name: string) => name.replace(/\.pem$/, '');
 
 /** Returns the number of the first line that may not deny what its author meant, such as `ann bob` or a token. */
 export function findUnclearLine(text: string): number | undefined {
   const index = text.split(LINE_BREAK).findIndex((each) => {
     const line = normalizeName(each);
-    if (listPlainParts(line).every((part) => PLAIN_NAME.test(part))) return false;
+    if (listPlainParts(line).every(isPlainName)) return false;
     const { quoted, words } = splitLine(line);
-    return quoted === undefined && (words.length > 1 || words.some((word) => !PLAIN_NAME.test(word)));
+    return quoted === undefined && (words.length > 1 || !words.every(isPlainName));
   });
   return index === -1 ? undefined : index + 1;
 }

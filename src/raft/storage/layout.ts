@@ -30,6 +30,8 @@ export const TOKEN_FILE = 'bootstrap-token';
 export const ROSTER_FILE = 'bootstrap-roster';
 /** Names the cluster from which this node was recovered. */
 export const PREDECESSOR_FILE = 'recovered-from';
+/** The last known deny file of each other member. */
+export const DENY_LISTS_FILE = 'deny-lists';
 export const LOCK_FILE = 'lock';
 /** Begins the name of a subdirectory with the data that a node had before it rejoined. */
 export const OLD_DATA_PREFIX = 'before-rejoin-';

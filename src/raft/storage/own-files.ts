@@ -5,6 +5,7 @@ import type { Disk } from './disk.ts';
 import { joinDiskPath, ROOT_DIRECTORY } from './disk-path.ts';
 import {
   CONFLICT_COPY_PREFIX,
+  DENY_LISTS_FILE,
   KEPT_COPY_FILE,
   KEPT_STATE_PATTERN,
   LOCK_FILE,
@@ -33,7 +34,7 @@ const LOCK_COMPANION = String.raw`${LOCK_FILE}\.([0-9a-f]{16}|[0-9a-f-]{36}|afte
 
 /** The first match decides. */
 const OWN_PATHS: readonly (readonly [Fate, readonly (string | RegExp)[]])[] = [
-  ['stays', [STARTUP_FILE, STAGING_DIRECTORY, REPLACEMENT_FILE, RESTORE_FILE, KEPT_COPY_FILE]],
+  ['stays', [STARTUP_FILE, DENY_LISTS_FILE, STAGING_DIRECTORY, REPLACEMENT_FILE, RESTORE_FILE, KEPT_COPY_FILE]],
   ['stays', [KEPT_STATE_PATTERN, PARTIAL_KEPT_STATE_FILE]],
   ['stays', [LOCK_FILE, new RegExp(`^${LOCK_COMPANION}$`)]],
   ['stays', [new RegExp(`^${OLD_DATA_PREFIX}\\d+$`), new RegExp(`^${CONFLICT_COPY_PREFIX}(\\d+|partial)$`)]],

@@ -1,11 +1,12 @@
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
-import { renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:https';
 import { join, relative } from 'node:path';
 import { connect, type TLSSocket } from 'node:tls';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { NodeProbe } from '../../../src/client/node-probe.ts';
-import { STREAM_TARGET } from '../../../src/net/http/paths.ts';
+import { HEADERS, STREAM_TARGET } from '../../../src/net/http/paths.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import type { Role } from '../../../src/net/tls/roles.ts';
@@ -53,7 +54,9 @@ async function prepare(listed: string) {
     const token = tokenName && authority.issueToken({ name: tokenName, role: 'read' }, 1);
     const header = token === undefined ? '' : `Authorization: Bearer ${token}\r\n`;
     socket.write(`${target} HTTP/1.1\r\nHost: localhost\r\nContent-Length: 0\r\n${header}\r\n`);
-    return { socket, status: Number(String(await once(socket, 'data')).split(' ')[1]) };
+    // A client that is listed just now loses its connection without an answer.
+    const answer = await Promise.race([once(socket, 'data'), once(socket, 'close')]);
+    return { socket, status: Number(String(answer).split(' ')[1]) };
   };
   const waitForStatus = (name: string, status: number) =>
     eventually(`${name} gets ${status}`, async () => (await send(name, STATUS)).status === status || undefined);
@@ -196,4 +199,93 @@ it('a new node needs a deny file to join, and is denied as soon as it is removed
     .members.flatMap(({ id, url }) => (id === joined.id ? [] : { id, url: url ?? undefined }));
   await first.client.changeConfiguration({ voters, learners: [], expectIndex: null, isForced: false });
   await eventually('its connection is closed', () => socket.closed || undefined);
+});
+
+/** Node 1 takes the requests and lists nobody. Node 2 is a learner with a file of its own. */
+async function preparePair() {
+  const context = await prepare('');
+  const { dataDir, denyFile, tls, start } = context;
+  const first = await start({ tls, denyFile });
+  const otherFile = `${denyFile}-2`;
+  writeFileSync(otherFile, '');
+  const options = {
+    dataDir: `${dataDir}-2`,
+    listen: '127.0.0.1:0',
+    tls: join(dataDir, '../2.pem'),
+    denyFile: otherFile,
+  };
+  const second = await startNode({ ...options, join: first.url, learner: true, logger: { info() {}, warn() {} } });
+  onTestFinished(() => second.stop());
+  return { ...context, first, second, otherFile };
+}
+
+it("another member's file, however long, denies a client until it no longer lists the name", async () => {
+  const { tls, first, otherFile, warnings, send, waitForStatus } = await preparePair();
+  const watch = await send('ann', WATCH);
+  const filler = Array.from({ length: 5_000 }, (_, i) => `${i}`.padStart(60, 'x')).join('\n');
+  writeFileSync(otherFile, `ann\n1\n2\n${filler}\n`);
+  await eventually('its watch is closed', () => watch.socket.closed || undefined);
+  const statuses = await Promise.all(['ann', 'bob', '1', '2'].map(async (name) => (await send(name, STATUS)).status));
+  expect(statuses).toEqual([403, 200, 200, 200]);
+  expect(warnings.join()).toMatch(/Refused "ann" .* deny list of node 2/);
+  expect((await send('bob', 'GET /raft/denylist')).status).toBe(403);
+  using probe = new NodeProbe(new Credentials([tls]));
+  const result = await probe.fetchReport(first.url, { timeoutMs: 60_000 });
+  expect(result).toMatchObject({ report: { denyList: { count: 0 }, denyGap: { listedBy: '2' } } });
+
+  // This would never end if node 1 passed the name back.
+  writeFileSync(otherFile, '');
+  await waitForStatus('ann', 200);
+});
+
+it.each(['forgotten', 'removed'])(
+  'the list of a member that is down outlasts a restart, until it is %s',
+  async (end) => {
+    const { first, second, otherFile, start, send, waitForStatus } = await preparePair();
+    writeFileSync(otherFile, 'ann\n');
+    await waitForStatus('ann', 403);
+    await second.stop();
+    await first.stop();
+    let node = await start({ denyFile: false });
+    expect((await send('ann', STATUS)).status).toBe(403);
+
+    if (end === 'removed') {
+      const voters = [{ id: node.status().id, url: node.url }];
+      await node.client.changeConfiguration({ voters, learners: [], expectIndex: null, isForced: false });
+    } else {
+      await node.stop();
+      node = await start({ forgetDenyList: '2' });
+    }
+    await waitForStatus('ann', 200);
+    await node.stop();
+    await start({});
+    expect((await send('ann', STATUS)).status).toBe(200);
+  },
+);
+
+it("only the holder of a member's certificate can speak for it", async () => {
+  const { dataDir, tls, otherFile, second, start, first, send, waitForStatus } = await preparePair();
+  writeFileSync(otherFile, 'bob\n');
+  await waitForStatus('bob', 403);
+  await second.stop();
+  await first.stop();
+  const { clusterId } = JSON.parse(readFileSync(join(dataDir, 'node.json'), 'utf8'));
+  const readPem = (file: string) => new Credentials([file]).identity.pem;
+  const paths: unknown[] = [];
+  const standIn = createServer(readPem(tls), ({ url }, response) => {
+    paths.push(url);
+    response.writeHead(200, { [HEADERS.clusterId]: clusterId }).end('ann');
+  });
+  let hasHungUp = false;
+  standIn.on('tlsClientError', () => (hasHungUp = true));
+  standIn.on('secureConnection', (socket) => socket.on('close', () => (hasHungUp ||= socket.bytesRead === 0)));
+  standIn.listen(Number(new URL(second.url).port), '127.0.0.1');
+  onTestFinished(() => void standIn.close().closeAllConnections());
+
+  await start({});
+  await eventually('the node hangs up without a request', () => hasHungUp || undefined);
+  expect(paths.join()).not.toContain('denylist');
+  expect([(await send('ann', STATUS)).status, (await send('bob', STATUS)).status]).toEqual([200, 403]);
+  standIn.setSecureContext(readPem(join(dataDir, '../2.pem')));
+  await waitForStatus('ann', 403);
 });

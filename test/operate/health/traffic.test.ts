@@ -126,6 +126,13 @@ describe('deny lists', () => {
     expect(observe(serve()).problems).toEqual([]);
   });
 
+  it('are a problem if they lack a name that another member lists, even one that is down', () => {
+    const lacking = { ...deny('a'), denyGap: { name: 'ann', listedBy: '4' } };
+    expect(observe(lacking, lacking, deny('a')).problems).toMatchObject([
+      { code: 'deny-lists-differ', nodes: ['node1', 'node2'], message: expect.stringContaining('node 4 lists "ann"') },
+    ]);
+  });
+
   it('are a problem if a line is unclear, even if they are equal', () => {
     const unclear = { denyList: { count: 1, digest: 'a', unclearLine: 4 } };
     expect(observe(unclear, unclear, unclear).problems).toMatchObject([

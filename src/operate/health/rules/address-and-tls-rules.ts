@@ -287,9 +287,17 @@ export function findPlaintextNodes({ nodes, membershipSource }: Observation): re
   return [{ code: 'accepts-plain', nodes: open, message, suggestions }];
 }
 
-/** A denied client can still use any node whose list lacks its name. */
+/** A name holds only while a member lists it, and a node of 0.14.0 denies only what its own file lists. */
 export function findDifferentDenyLists({ nodes }: Observation): readonly Finding[] {
   const running = nodes.filter(isRunning);
+  const suggestions = ['Give every node the same names in its --deny-file.'];
+  // The member that lists the name may be down, so that only the other nodes' copies show it.
+  const gap = running.find(({ report }) => report.denyGap !== undefined)?.report.denyGap;
+  if (gap !== undefined) {
+    const lacking = running.filter(({ report }) => report.denyGap?.name === gap.name);
+    const message = `The deny lists differ: node ${gap.listedBy} lists ${JSON.stringify(gap.name)}, but ${formatNodeNames(lacking)} ${lacking.length === 1 ? 'does' : 'do'} not. The name is denied only while a member lists it.`;
+    return [{ code: 'deny-lists-differ', nodes: lacking, message, suggestions }];
+  }
   const groups = [...new Set(running.map(({ report }) => report.denyList?.digest))]
     .map((digest) => running.filter(({ report }) => report.denyList?.digest === digest))
     .map((group) => ({ group, count: group[0]?.report.denyList?.count }))
@@ -299,7 +307,6 @@ export function findDifferentDenyLists({ nodes }: Observation): readonly Finding
     const list = count === undefined ? 'no list' : `${i === 0 ? 'a' : 'another'} list of ${pluralize(count, 'name')}`;
     return `${formatNodeNames(group)} ${group.length === 1 ? 'has' : 'have'} ${list}`;
   });
-  const suggestions = ['Give every node the same names in its --deny-file.'];
   const message = `The deny lists differ, so a denied client may still have access: ${parts.join('; ')}.`;
   return [{ code: 'deny-lists-differ', nodes: groups.slice(1).flatMap(({ group }) => group), message, suggestions }];
 }
