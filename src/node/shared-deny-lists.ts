@@ -126,9 +126,9 @@ async function fetchList(id: NodeId, agents: HttpAgents, options: SharingOptions
   const response = await get(`${PATHS.denyList}?unless=${digest ?? ''}`);
   if (response?.status === 200) denyList.setMemberList(id, decodeUtf8(response.body));
   if (response?.status !== 404 || digest === undefined) return;
-  // The member was rolled back to 0.14.0, which reports only a digest. Its last list holds until its file changes.
+  // The member was rolled back to 0.14.0, which does not say what it lists. Its last list holds until it lists nothing.
   const stats = await get(PATHS.stats);
-  if (stats?.status === 200 && getField(getField(tryParseJsonBytes(stats.body), 'denyList'), 'digest') !== digest)
+  if (stats?.status === 200 && !getField(getField(tryParseJsonBytes(stats.body), 'denyList'), 'count'))
     denyList.setMemberList(id, '');
 }
 

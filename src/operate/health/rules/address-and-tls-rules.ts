@@ -293,7 +293,9 @@ export function findDifferentDenyLists({ nodes }: Observation): readonly Finding
   const suggestions = ['Give every node the same names in its --deny-file.'];
   // The member that lists the name may be down, so that only the other nodes' copies show it.
   const gap = running.find(({ report }) => report.denyGap !== undefined)?.report.denyGap;
-  if (gap !== undefined) {
+  // A node of the last release uses only its own file, so the comparison of the files below says more.
+  const hasOneVersion = new Set(running.map(({ report }) => report.status.version)).size === 1;
+  if (gap !== undefined && hasOneVersion) {
     const lacking = running.filter(({ report }) => report.denyGap?.name === gap.name);
     const message = `The deny lists differ: node ${gap.listedBy} lists ${JSON.stringify(gap.name)}, but ${formatNodeNames(lacking)} ${lacking.length === 1 ? 'does' : 'do'} not. The name is denied only while a member lists it.`;
     return [{ code: 'deny-lists-differ', nodes: lacking, message, suggestions }];
