@@ -30,6 +30,15 @@ export function reserveHeap(subject: string, bytes = 0): void {
   if (measure() >= LIVE_SHARE_MAX * readHeapBytesMax()) throw createHeapError(`${subject} needs`, measure());
 }
 
+/** Like `reserveHeap`, for an item of the store that joins a map. */
+export function reserveItem<Item extends { readonly value: { readonly length: number } }>(
+  item: Item,
+  mapSize = 0,
+): Item {
+  reserveHeap('The state', item.value.length + measureMapGrowth(mapSize));
+  return item;
+}
+
 /** Returns what a `Map` allocates at once if `added` entries take it past a power of two: a table of twice the size. */
 export function measureMapGrowth(size: number, added = 1): number {
   const capacity = 2 ** Math.ceil(Math.log2(size));

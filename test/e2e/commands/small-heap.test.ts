@@ -40,4 +40,9 @@ it('refuses an import and a state only if they do not fit the heap', async () =>
   expect(await runImport(listItems(60).join('\n'))).toMatchObject({ code: 0 });
   expect(await readState(env.NODE_OPTIONS)).toMatchObject({ code: 0 });
   expect(await readState('--max-old-space-size=32')).toMatchObject(REFUSAL);
+
+  const snapshot = `${directory}.snap`;
+  await node.run('snapshot', 'save', snapshot);
+  const inspected = await raft(['snapshot', 'inspect', snapshot], { env: { NODE_OPTIONS: '--max-old-space-size=32' } });
+  expect(inspected).toMatchObject(REFUSAL);
 });

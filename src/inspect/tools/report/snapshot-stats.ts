@@ -1,3 +1,5 @@
+import { toRaftError } from '../../../lib/errors.ts';
+import { reserveItem } from '../../../lib/sys/heap-guard.ts';
 import { KvMachine } from '../../../machines/kv/kv-machine.ts';
 import { toMachine } from '../../../machines/to-machine.ts';
 import { listAllMembers } from '../../../raft/model/configuration.ts';
@@ -58,11 +60,12 @@ function findMachineName(state: Uint8Array): string | null {
 
 /** Returns the keys and values in a snapshot; undefined if it is not a snapshot of the key-value store. */
 function restoreKvItems(state: Uint8Array, index: Snapshot['info']['index']): KvMachine['items'] | undefined {
-  const kv = new KvMachine();
+  const kv = new KvMachine(undefined, reserveItem);
   try {
     void new SessionMachine(toMachine(kv)).restore(state, index);
     return kv.items;
-  } catch {
+  } catch (error) {
+    if (toRaftError(error).code === 'too-large') throw error;
     return undefined;
   }
 }
