@@ -34,6 +34,7 @@ it.each<[SelectionRequest, string]>([
   [{ grep: 'mode = "safe"' }, '1'],
   [{ grep: String.raw`^C:\\new` }, '1'],
   [{ where: 'op == "incr"' }, '2 5'],
+  [{ where: 'kind == "incr"' }, '2 5'],
   [{ where: 'op == "increment"' }, '2 5'],
   [{ where: 'op != "incr" && index < 4' }, '1 3'],
   [{ where: 'op == "expire"' }, '3'],
