@@ -143,6 +143,9 @@ describe('deny lists', () => {
         message: expect.stringMatching(/still have access.*node3/),
       }),
     );
+    expect(observe(lacking, lacking, old).problems).toContainEqual(
+      expect.objectContaining({ code: 'deny-lists-differ', message: expect.stringContaining('lists "ann"') }),
+    );
   });
 
   it('are a problem if a line is unclear, even if they are equal', () => {

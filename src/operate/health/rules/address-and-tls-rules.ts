@@ -291,19 +291,19 @@ export function findPlaintextNodes({ nodes, membershipSource }: Observation): re
 export function findDifferentDenyLists({ nodes }: Observation): readonly Finding[] {
   const running = nodes.filter(isRunning);
   const suggestions = ['Give every node the same names in its --deny-file.'];
-  // The member that lists the name may be down, so that only the other nodes' copies show it.
-  const gap = running.find(({ report }) => report.denyGap !== undefined)?.report.denyGap;
-  // A node of the last release uses only its own file, so the comparison of the files below says more.
-  const hasOneVersion = new Set(running.map(({ report }) => report.status.version)).size === 1;
-  if (gap !== undefined && hasOneVersion) {
-    const lacking = running.filter(({ report }) => report.denyGap?.name === gap.name);
-    const message = `The deny lists differ: node ${gap.listedBy} lists ${JSON.stringify(gap.name)}, but ${formatNodeNames(lacking)} ${lacking.length === 1 ? 'does' : 'do'} not. The name is denied only while a member lists it.`;
-    return [{ code: 'deny-lists-differ', nodes: lacking, message, suggestions }];
-  }
   const groups = [...new Set(running.map(({ report }) => report.denyList?.digest))]
     .map((digest) => running.filter(({ report }) => report.denyList?.digest === digest))
     .map((group) => ({ group, count: group[0]?.report.denyList?.count }))
     .sort((a, b) => (b.count ?? -1) - (a.count ?? -1) || b.group.length - a.group.length);
+  // The member that lists the name may be down, so that only the other nodes' copies show it.
+  const gap = running.find(({ report }) => report.denyGap !== undefined)?.report.denyGap;
+  // A node of the last release uses only its own file, so the comparison of the files says more.
+  const hasOneVersion = new Set(running.map(({ report }) => report.status.version)).size === 1;
+  if (gap !== undefined && (hasOneVersion || groups.length < 2)) {
+    const lacking = running.filter(({ report }) => report.denyGap?.name === gap.name);
+    const message = `The deny lists differ: node ${gap.listedBy} lists ${JSON.stringify(gap.name)}, but ${formatNodeNames(lacking)} ${lacking.length === 1 ? 'does' : 'do'} not. The name is denied only while a member lists it.`;
+    return [{ code: 'deny-lists-differ', nodes: lacking, message, suggestions }];
+  }
   if (groups.length < 2) return [];
   const parts = groups.map(({ group, count }, i) => {
     const list = count === undefined ? 'no list' : `${i === 0 ? 'a' : 'another'} list of ${pluralize(count, 'name')}`;
