@@ -30,6 +30,7 @@ export async function compareAndSwap(
     const hasTtl = (ttlMs ?? item?.ttlMs ?? item?.expiresAtMs) !== undefined;
     // The largest values leave no room for a transaction around them.
     const isTooLarge = encodeKvRequest({ op: 'txn', ...transaction }).length > COMMAND_BYTES_MAX;
+    // The bare `cas` drops a deadline that the key gets after the read. A condition on its index might never hold.
     if (!hasTtl && (item?.lease !== undefined || isTooLarge)) return await sendCas();
     const result = await client.transaction(transaction);
     if (result.applied) return { ok: true, swapped: true, index: result.index };
