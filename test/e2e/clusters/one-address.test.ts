@@ -49,6 +49,7 @@ const DATA: Scenarios = {
     await check('kv put count 2');
     await check('kv increment count 5', '7');
   },
+  'kv:touch': ({ check }) => check('kv touch count --ttl 1h', 'expires at'),
   'kv:list': ({ check }) => check('kv list shape', 'round'),
   'kv:delete': ({ check }) => check('kv delete shape'),
   'kv:import': async ({ check, cwd }) => {

@@ -40,6 +40,7 @@ const ARGUMENTS: Record<string, readonly string[]> = {
   'kv:increment': ['count'],
   'kv:list': [],
   'kv:put': ['a', '1'],
+  'kv:touch': ['color', '--ttl', '1h'],
   'kv:txn': ['--put', 'b=1'],
   command: ['put c 1'],
   query: ['get color'],
