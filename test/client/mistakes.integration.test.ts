@@ -156,6 +156,7 @@ it('an error names the wrong value and the cure, and keeps its code', async () =
     ['usage', /bytes\. Encode .*base64/, () => client.put('a', Buffer.of(0xff))],
     ['usage', /not an object\.$/, () => client.put('a', new Map())],
     ['usage', /array\. .*use a transaction/, () => client.delete(['a', 'b'])],
+    ['usage', /array\. Convert it with JSON/, () => client.put('a', ['b'])],
     ['usage', /controller\.signal/, () => client.get('a', { signal: new AbortController() })],
     ['usage', /controller\.signal/, () => client.lock('a', { signal: new AbortController() })],
     ['usage', /needs a list/, async () => new Credentials(Object('app.pem'))],
