@@ -2,8 +2,10 @@
 
 import { LIST_BYTES_MAX } from '../../lib/limits.ts';
 import { type LogIndex, logIndex } from '../../raft/model/brands.ts';
-import { describeItem, type ItemTable } from './item-table.ts';
+import type { ItemTable } from './item-table.ts';
 import type { KvHistory } from './kv-history.ts';
+import type { KvItem } from './kv-snapshot.ts';
+import type { LeaseTable } from './lease-table.ts';
 import type { KvListChange, KvListItem, KvResponse, ListRequest } from './protocol.ts';
 
 export function readPage(table: ItemTable, request: ListRequest, showsLeaseTtl: boolean): KvResponse<'list'> {
@@ -64,4 +66,16 @@ export function queryPage(
 
 function countBytes({ key, value }: KvListChange): number {
   return Buffer.byteLength(key) + Buffer.byteLength(value ?? '');
+}
+
+/** Returns an item as responses show it. With `showsLeaseTtl`, that includes a TTL from before `DEADLINE_LEVEL`. */
+export function describeItem(
+  { key, value, index, deadline }: KvItem,
+  table: LeaseTable,
+  showsLeaseTtl: boolean,
+): KvListItem {
+  if (deadline) return { key, value, index, expiresAtMs: deadline.atMs, ttlMs: deadline.ttlMs };
+  const lease = table.leaseOf(key);
+  const record = lease !== undefined && showsLeaseTtl ? table.leases.get(lease) : undefined;
+  return record?.isForKeys ? { key, value, index, lease, ttlMs: record.ttlMs } : { key, value, index, lease };
 }

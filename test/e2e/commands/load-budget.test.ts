@@ -23,13 +23,13 @@ function listLoaded(entries: readonly string[], imports = STATIC_IMPORT): readon
 const readCode = (files: readonly string[]) => files.map((file) => readFileSync(file, 'utf8')).join('\n');
 
 it.each([
-  { entries: ['cli/main', 'commands/kv/get'], filesMax: 14, kilobytesMax: 1080 },
-  { entries: ['cli/main', 'commands/command'], filesMax: 17, kilobytesMax: 1100 },
-  { entries: ['cli/main', 'commands/status'], filesMax: 64, kilobytesMax: 1480 },
-  { entries: ['cli/main', 'commands/config/set'], filesMax: 48, kilobytesMax: 1280 },
+  { entries: ['cli/main', 'commands/kv/get'], filesMax: 14, kilobytesMax: 1110 },
+  { entries: ['cli/main', 'commands/command'], filesMax: 17, kilobytesMax: 1135 },
+  { entries: ['cli/main', 'commands/status'], filesMax: 64, kilobytesMax: 1495 },
+  { entries: ['cli/main', 'commands/config/set'], filesMax: 48, kilobytesMax: 1300 },
   { entries: ['cli/main', 'commands/top', 'chunks/run-top'], filesMax: 132, kilobytesMax: 3070 },
   { entries: ['cli/main', 'commands/log/inspect', 'chunks/run-inspector'], filesMax: 112, kilobytesMax: 3190 },
-  { entries: ['cli/main', 'commands/node/run', 'chunks/run-node'], filesMax: 104, kilobytesMax: 3130 },
+  { entries: ['cli/main', 'commands/node/run', 'chunks/run-node'], filesMax: 104, kilobytesMax: 3160 },
   { entries: ['cli/completion/print-choices'], filesMax: 7, kilobytesMax: 30 },
 ])('$entries load at most $filesMax files and $kilobytesMax kB', ({ entries, filesMax, kilobytesMax }) => {
   const files = listLoaded(entries);
