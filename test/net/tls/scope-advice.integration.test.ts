@@ -14,7 +14,11 @@ it('a refusal never advises a scoped caller to get a credential for all keys', a
   const app = { name: 'app', role: 'write', scope: { prefixes: ['a/', 'b c'], readPrefixes: ['s/'] } } as const;
   const keyless = { ...app, scope: { prefixes: [], readPrefixes: [] } };
   for (const [path, token, advice] of [
-    ['/checked', authority.issueToken(app, -1), "app --role write --prefix a/ --prefix 'b c' --read-prefix s/ --token"],
+    [
+      '/checked',
+      authority.issueToken(app, -1),
+      "app --role write --prefix a/ --prefix 'b c' --read-prefix s/ --partial-prefix --token",
+    ],
     ['/checked', authority.issueToken(keyless, -1), '--prefix PREFIX'],
     ['/checked', stranger.issueToken(app, 1), 'add the prefixes'],
     ['/unchecked', authority.issueToken(app, 1), 'Ask the operator'],
