@@ -1,7 +1,7 @@
 /** Generates an etcd backup of ConfigMaps of about 1 KB, one in each revision. Filling a real etcd takes much longer. */
 import { createHash } from 'node:crypto';
 import { appendFileSync, closeSync, createReadStream, openSync, writeFileSync, writeSync } from 'node:fs';
-import { type BoltPair, encodeBoltFile } from '../../src/logfmt/containers/bbolt-writer.ts';
+import { type BoltPair, encodeBoltFile } from '../../src/foreign/containers/bbolt-writer.ts';
 
 const DELETIONS = 20;
 const NAMESPACES = 100;

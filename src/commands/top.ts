@@ -1,6 +1,5 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../cli/base-command.ts';
-import { etcdFlags, findAnyCluster } from '../cli/cluster/find-etcd.ts';
 import { Recorder, recordingFileFlag, writeRecordingPage } from '../cli/cluster/recording.ts';
 import { rewriteSuggestions } from '../cli/cluster/status-report.ts';
 import { secondsFlag, serverFlags } from '../cli/flags/flags.ts';
@@ -9,6 +8,7 @@ import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canUseFullScreen } from '../cli/io/terminal.ts';
 import { createLocalNodeFiles } from '../cli/node/local-node-files.ts';
 import type { TopExit } from '../cli/tui/top/run-top.ts';
+import { etcdFlags, findAnyCluster } from '../foreign/etcd/cli/find-etcd.ts';
 import { createUsageError } from '../lib/errors.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { holdFileWarnings } from '../operate/local/file-warnings.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { formatVerifyCommand, requireInstalledServers } from '../../src/cli/installed-servers.ts';
+import { formatVerifyCommand, requireInstalledServers } from '../../src/foreign/open/require-servers.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 

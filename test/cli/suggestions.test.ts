@@ -115,7 +115,7 @@ it('no suggestion forces a change of members, or has a placeholder that could be
 });
 
 // An interactive zsh has no comments: an apostrophe would swallow the next command, and text after `;` would run.
-it.for(['inspect/etcd/startup', 'inspect/hashicorp/startup'])(
+it.for(['foreign/etcd/startup', 'foreign/hashicorp/startup'])(
   'the comments in the recovery steps of %s have no shell syntax',
   (directory) => {
     const comments = readdirSync(join(SOURCES, directory)).flatMap((name) => {

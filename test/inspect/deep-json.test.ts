@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { formatObject } from '../../src/cli/tui/inspector/etcd-text.ts';
-import { decodeObjectMetadata } from '../../src/inspect/etcd/kubernetes/find-writer.ts';
+import { formatObject } from '../../src/foreign/etcd/etcd-text.ts';
+import { decodeObjectMetadata } from '../../src/foreign/kubernetes/find-writer.ts';
 import { renderValueLines } from '../../src/inspect/log/entry/preview.ts';
 import { encodeUtf8 } from '../../src/lib/bytes.ts';
 

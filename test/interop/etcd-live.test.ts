@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { EtcdWatcher } from '../../src/operate/etcd/etcd-watcher.ts';
+import { EtcdWatcher } from '../../src/foreign/etcd/live/etcd-watcher.ts';
 import { eventually } from '../support/eventually.ts';
 import { startEtcd } from './etcd.ts';
 

@@ -1,9 +1,9 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { checkEtcdDatabase } from '../../src/inspect/etcd/format/database.ts';
+import { computeFnv1a, PAGE_HEADER_BYTES, readBoltMeta } from '../../src/foreign/containers/bbolt-pages.ts';
+import { checkEtcdDatabase } from '../../src/foreign/etcd/format/database.ts';
 import { runFileParser } from '../../src/inspect/log/foreign/server-files.ts';
-import { computeFnv1a, PAGE_HEADER_BYTES, readBoltMeta } from '../../src/logfmt/containers/bbolt-pages.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 import { fixturePath } from './logs.ts';
 

@@ -1,9 +1,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { scanBoltPages } from '../../src/foreign/containers/bbolt-scan.ts';
+import { encodeBoltFile } from '../../src/foreign/containers/bbolt-writer.ts';
 import { runFileParser } from '../../src/inspect/log/foreign/server-files.ts';
-import { scanBoltPages } from '../../src/logfmt/containers/bbolt-scan.ts';
-import { encodeBoltFile } from '../../src/logfmt/containers/bbolt-writer.ts';
 import { readBoltFile } from '../support/salvage-judge.ts';
 import { temporaryDirectory } from '../support/temporary-directory.ts';
 

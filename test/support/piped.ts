@@ -8,12 +8,12 @@ import { table } from '../../src/cli/io/table.ts';
 import * as diff from '../../src/cli/log/diff-lines.ts';
 import * as log from '../../src/cli/log/log-lines.ts';
 import * as repair from '../../src/cli/log/repair-lines.ts';
-import * as salvage from '../../src/cli/log/salvage-lines.ts';
 import * as stats from '../../src/cli/log/stats-lines.ts';
-import * as undelete from '../../src/cli/log/undelete-lines.ts';
 import * as config from '../../src/cli/members/config-report.ts';
 import * as tolerance from '../../src/cli/members/fault-tolerance.ts';
 import * as chaos from '../../src/cli/trials/chaos-report.ts';
+import * as salvage from '../../src/foreign/etcd/cli/salvage-lines.ts';
+import * as undelete from '../../src/foreign/etcd/cli/undelete-lines.ts';
 
 function pipe<Args extends unknown[]>(render: (...args: Args) => Output) {
   return (...args: Args) => renderOutput(render(...args));

@@ -4,10 +4,10 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { deserialize, serialize } from 'node:v8';
 import { brotliCompressSync, brotliDecompressSync, constants } from 'node:zlib';
-import { KeyValue } from '../../src/inspect/etcd/format/messages.ts';
-import { salvage } from '../../src/inspect/etcd/salvage/salvage.ts';
-import { findRemains } from '../../src/inspect/open/find-remains.ts';
-import { ProtoMessage } from '../../src/logfmt/containers/protobuf.ts';
+import { ProtoMessage } from '../../src/foreign/containers/protobuf.ts';
+import { findRemains } from '../../src/foreign/etcd/cli/find-remains.ts';
+import { KeyValue } from '../../src/foreign/etcd/format/messages.ts';
+import { salvage } from '../../src/foreign/etcd/salvage/salvage.ts';
 import { readBoltFile } from './salvage-judge.ts';
 
 export interface TornCopy {

@@ -20,7 +20,7 @@ export const backupFlag = {
 export async function addBackups(location: LogLocation, names: readonly string[] = []): Promise<LogLocation> {
   if (names.length === 0) return location;
   if (openHistory(location) === undefined) throw createUsageError('--backup works only with etcd.');
-  const { detectStateFormat, throwIfUnrecognizable } = await import('../../inspect/open/state-file.ts');
+  const { detectStateFormat, throwIfUnrecognizable } = await import('../../foreign/open/state-file.ts');
   const backups = [];
   for (const name of names) {
     const path = await getReadablePath(name);

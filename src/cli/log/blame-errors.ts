@@ -1,8 +1,8 @@
 // The errors of `raft log blame` that suggest what the user may have meant.
 
-import { RootFinder } from '../../inspect/etcd/kubernetes/key-roots.ts';
-import { readDeletions } from '../../inspect/etcd/undelete/deletions.ts';
-import { hasKubectlName, isContainerKey, parseObjectKey } from '../../inspect/etcd/undelete/object-key.ts';
+import { readDeletions } from '../../foreign/etcd/undelete/deletions.ts';
+import { hasKubectlName, isContainerKey, parseObjectKey } from '../../foreign/etcd/undelete/object-key.ts';
+import { RootFinder } from '../../foreign/kubernetes/key-roots.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import type { SelectionRequest } from '../../inspect/log/entry/selection.ts';
 import { type LogLocation, openHistory } from '../../inspect/log/locate.ts';

@@ -1,7 +1,7 @@
 // Text output for the history of a key. A native change comes from this program's log, and a foreign one from a log
 // of etcd, Consul, Nomad or Vault.
 
-import type { AuditUser } from '../../inspect/etcd/kubernetes/key-audit.ts';
+import type { AuditUser } from '../../foreign/kubernetes/key-audit.ts';
 import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/log/entry/preview.ts';
 import type { ForeignKeyChange } from '../../inspect/log/foreign/key-history.ts';
 import type { KeyChange } from '../../inspect/log/replay/log-replay.ts';

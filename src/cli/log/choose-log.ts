@@ -2,7 +2,7 @@
 
 import { fstatSync } from 'node:fs';
 import { basename, sep } from 'node:path';
-import type { InstalledServer } from '../../inspect/open/installed-servers.ts';
+import type { InstalledServer } from '../../foreign/open/installed-servers.ts';
 import { locateAnyLog } from '../../inspect/open/locate-any.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { isPipe } from '../../lib/sys/platform/descriptors.ts';
@@ -89,7 +89,9 @@ async function findInstalledLogs(request: LogRequest, root = '/'): Promise<reado
     suggestions: [`Name a log: ${suggest(command, [...args, 'LOG'])}`],
   });
   if (flags.dir !== undefined) throw failure;
-  const { describeServer, formatVerifyCommand, requireInstalledServers } = await import('../installed-servers.ts');
+  const { describeServer, formatVerifyCommand, requireInstalledServers } = await import(
+    '../../foreign/open/require-servers.ts'
+  );
   const canUse = (server: InstalledServer) => program === undefined || server.program === program;
   const formatCommand = (server: InstalledServer) =>
     canUse(server) ? suggest(command, [...args, server.dataDirectory]) : formatVerifyCommand(server);

@@ -1,5 +1,5 @@
 import * as Flags from '@oclif/core/flags';
-import type { Keyring } from '../../inspect/etcd/encryption/keyring.ts';
+import type { Keyring } from '../../foreign/etcd/encryption/keyring.ts';
 
 export const encryptionFlag = {
   'encryption-config': Flags.string({
@@ -14,6 +14,6 @@ export interface EncryptionFlag {
 
 export async function loadKeyring({ 'encryption-config': path }: EncryptionFlag): Promise<Keyring | undefined> {
   if (path === undefined) return undefined;
-  const { readEncryptionConfig } = await import('../../inspect/etcd/encryption/read-config.ts');
+  const { readEncryptionConfig } = await import('../../foreign/etcd/encryption/read-config.ts');
   return await readEncryptionConfig(path);
 }

@@ -1,9 +1,9 @@
 // Formats the output of `raft log state`.
 
-import { formatEtcdId } from '../../inspect/etcd/format/describe-entry.ts';
-import { toKeyBytes } from '../../inspect/etcd/format/request.ts';
-import { UNDECODABLE_MARK } from '../../inspect/etcd/kubernetes/decodability.ts';
-import type { EtcdItem } from '../../inspect/etcd/store/effects.ts';
+import { formatEtcdId } from '../../foreign/etcd/format/describe-entry.ts';
+import { toKeyBytes } from '../../foreign/etcd/format/request.ts';
+import type { EtcdItem } from '../../foreign/etcd/store/effects.ts';
+import { UNDECODABLE_MARK } from '../../foreign/kubernetes/decodability.ts';
 import { formatCommandPreview } from '../../inspect/log/entry/preview.ts';
 import { isMaskedValue } from '../../inspect/log/entry/secrets.ts';
 import { qualifyKey } from '../../inspect/model/foreign-entry.ts';

@@ -16,7 +16,7 @@ export interface WalDirFlag {
 export function chooseLogFinder({ 'wal-dir': walDirectory }: WalDirFlag): typeof findLog {
   if (walDirectory === undefined) return findLog;
   return async (name) => {
-    const { locateLogOnOtherDisk } = await import('../../inspect/open/detect-log.ts');
+    const { locateLogOnOtherDisk } = await import('../../foreign/open/detect-log.ts');
     return { location: await locateLogOnOtherDisk(name, walDirectory), writerStatus: 'none' };
   };
 }

@@ -19,15 +19,16 @@ import {
 import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { formatItemLine, formatStateHeading, renderObjects, toStateJsonItem } from '../../cli/log/state-lines.ts';
+import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
+import type { Keyring } from '../../foreign/etcd/encryption/keyring.ts';
+import { UNDECODABLE_MARK } from '../../foreign/kubernetes/decodability.ts';
+import { readStateFileKeys } from '../../foreign/open/state-file.ts';
 import {
   createUncheckedError,
   findUndecodable,
   formatUndecodableHeading,
   readServedState,
-} from '../../cli/log/state-undecodable.ts';
-import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import type { Keyring } from '../../inspect/etcd/encryption/keyring.ts';
-import { UNDECODABLE_MARK } from '../../inspect/etcd/kubernetes/decodability.ts';
+} from '../../foreign/open/state-undecodable.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { isMaskedValue } from '../../inspect/log/entry/secrets.ts';
 import { collectItems } from '../../inspect/log/foreign/bounded-memory.ts';
@@ -39,7 +40,6 @@ import { readMachineState, renderMachineState } from '../../inspect/log/replay/m
 import { readKeyAt, readStateAt } from '../../inspect/log/replay/read-state.ts';
 import { hasKeyName, type NamespacedKey, qualifyKey } from '../../inspect/model/foreign-entry.ts';
 import { checkItem, type KeyState, type KeyStateItem } from '../../inspect/model/key-state.ts';
-import { readStateFileKeys } from '../../inspect/open/state-file.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
@@ -180,7 +180,7 @@ defineMachine.`;
   }
 
   async #writeYaml(items: readonly KeyStateItem[], flags: StateFlags, keyring?: Keyring): Promise<void> {
-    const { formatItemAsYaml } = await import('../../cli/log/state-yaml.ts');
+    const { formatItemAsYaml } = await import('../../foreign/kubernetes/state-yaml.ts');
     const masker = this.createMasker(flags);
     let hasWritten = false;
     for (const stored of items) {

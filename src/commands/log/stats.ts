@@ -11,11 +11,11 @@ import { describeSelection, selectionFlags, tailFlag } from '../../cli/log/selec
 import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { renderBackupStats, renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
+import { measureStateFile } from '../../foreign/open/measure-state-file.ts';
+import { readStateFileKeys } from '../../foreign/open/state-file.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
 import { listGroupsBySize } from '../../inspect/model/tally.ts';
-import { measureStateFile } from '../../inspect/open/measure-state-file.ts';
-import { readStateFileKeys } from '../../inspect/open/state-file.ts';
 import { computeLogStats } from '../../inspect/tools/report/stats.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 

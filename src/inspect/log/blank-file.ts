@@ -1,8 +1,8 @@
 import { stat } from 'node:fs/promises';
 import { basename } from 'node:path';
+import { BOLT_HEAD_BYTES } from '../../foreign/containers/bbolt-pages.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { BOLT_HEAD_BYTES } from '../../logfmt/containers/bbolt-pages.ts';
 import { findDataEnd } from '../../logfmt/resync.ts';
 import { FileWindow } from '../../logfmt/window.ts';
 import { runFileParser } from './foreign/server-files.ts';

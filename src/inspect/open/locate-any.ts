@@ -13,7 +13,7 @@ const FIRST_FRAME_BYTES_MAX = 16 * 1024;
 export async function locateAnyLog(path: string): Promise<LogLocation> {
   await requireCurrentFiles(path);
   if (await isClearlyNative(path)) return await locateLog(path);
-  return await (await import('./detect-log.ts')).detectLog(path);
+  return await (await import('../../foreign/open/detect-log.ts')).detectLog(path);
 }
 
 /**

@@ -34,7 +34,7 @@ export function suggestScratchRestore(path: string): readonly string[] {
 
 /** Throws `damaged`, and suggests `raft log state`, if the file is a readable database or backup. */
 async function throwIfStateFile(path: string): Promise<void> {
-  const { checkStateFile, readStateFileKeys } = await import('./state-file.ts');
+  const { checkStateFile, readStateFileKeys } = await import('../../foreign/open/state-file.ts');
   // `() => false`: no key needs its full value, because this only tests whether the file is readable.
   const keyState = await readStateFileKeys(path, () => false).catch(() => undefined);
   const quotedPath = quoteShellArg(toSlashPath(path));

@@ -2,7 +2,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
-import { findAnyCluster } from '../../../src/cli/cluster/find-etcd.ts';
+import { findAnyCluster } from '../../../src/foreign/etcd/cli/find-etcd.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { memberServer } from '../../operate/etcd/member-server.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';

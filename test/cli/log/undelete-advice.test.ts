@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { adviseOnExistingKey } from '../../../src/cli/log/undelete-advice.ts';
 import { renderSuggestions } from '../../../src/cli/render-suggestions.ts';
+import { adviseOnExistingKey } from '../../../src/foreign/etcd/cli/undelete-advice.ts';
 
 it.each([
   ['/registry/secrets/shop/db', true],

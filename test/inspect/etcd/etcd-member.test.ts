@@ -1,10 +1,10 @@
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
+import { checkStateFile } from '../../../src/foreign/open/state-file.ts';
 import { createLogSource } from '../../../src/inspect/log/create-source.ts';
 import type { VerifyOutcome } from '../../../src/inspect/log/log-source.ts';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
-import { checkStateFile } from '../../../src/inspect/open/state-file.ts';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { toSlashPath } from '../../../src/lib/sys/platform/files.ts';
 import { quoteShellArg } from '../../../src/lib/text/quote.ts';

@@ -1,14 +1,14 @@
 import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { openMember } from '../../../src/inspect/etcd/member.ts';
+import { encodeBoltFile } from '../../../src/foreign/containers/bbolt-writer.ts';
+import { encodeProtoField } from '../../../src/foreign/containers/replace-fields.ts';
+import { openMember } from '../../../src/foreign/etcd/member.ts';
+import { locateLogOnOtherDisk } from '../../../src/foreign/open/detect-log.ts';
 import { type LogLocation, openHistory } from '../../../src/inspect/log/locate.ts';
 import { readStateAt } from '../../../src/inspect/log/replay/read-state.ts';
-import { locateLogOnOtherDisk } from '../../../src/inspect/open/detect-log.ts';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
-import { encodeBoltFile } from '../../../src/logfmt/containers/bbolt-writer.ts';
 import { crc32c } from '../../../src/logfmt/crc.ts';
-import { encodeProtoField } from '../../../src/logfmt/replace-fields.ts';
 import { field, message, WalWriter } from '../../support/etcd-wal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { summarizeCommand } from '../../../src/inspect/hashicorp/describe-entry.ts';
-import { RAFT_BOLTDB } from '../../../src/inspect/hashicorp/format.ts';
+import { summarizeCommand } from '../../../src/foreign/hashicorp/describe-entry.ts';
+import { RAFT_BOLTDB } from '../../../src/foreign/hashicorp/format.ts';
 import { readForeign } from '../../support/read-foreign.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../fixtures/raft-boltdb');

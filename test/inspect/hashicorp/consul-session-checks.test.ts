@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { ConsulReplay } from '../../../src/inspect/hashicorp/consul/replay.ts';
+import type { MsgpackValue } from '../../../src/foreign/containers/msgpack.ts';
+import { ConsulReplay } from '../../../src/foreign/hashicorp/consul/replay.ts';
 import { toBytes } from '../../../src/lib/bytes.ts';
-import type { MsgpackValue } from '../../../src/logfmt/containers/msgpack.ts';
 
 function toMsgpack(value: string | object): MsgpackValue {
   if (typeof value === 'string') return toBytes(value);

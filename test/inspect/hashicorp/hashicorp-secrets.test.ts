@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { ChunkAssembler } from '../../../src/inspect/hashicorp/chunk-assembler.ts';
-import { ConsulReplay } from '../../../src/inspect/hashicorp/consul/replay.ts';
-import { maskHashicorpSecrets } from '../../../src/inspect/hashicorp/secrets.ts';
+import { ChunkAssembler } from '../../../src/foreign/hashicorp/chunk-assembler.ts';
+import { ConsulReplay } from '../../../src/foreign/hashicorp/consul/replay.ts';
+import { maskHashicorpSecrets } from '../../../src/foreign/hashicorp/secrets.ts';
 import { isSecretValue } from '../../../src/inspect/model/secret-values.ts';
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../../src/lib/bytes.ts';
 

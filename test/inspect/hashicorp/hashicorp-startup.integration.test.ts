@@ -5,7 +5,7 @@ import { closeSync, existsSync, openSync, readdirSync, readFileSync, renameSync,
 import { cp } from 'node:fs/promises';
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { RAFT_BOLTDB } from '../../../src/inspect/hashicorp/format.ts';
+import { RAFT_BOLTDB } from '../../../src/foreign/hashicorp/format.ts';
 import { createLogSource } from '../../../src/inspect/log/create-source.ts';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { requireProgram } from '../../support/programs.ts';

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { ChunkAssembler } from '../../../src/inspect/hashicorp/chunk-assembler.ts';
-import { summarizeCommand } from '../../../src/inspect/hashicorp/describe-entry.ts';
-import { decodeGoTimeMs, type HashicorpEntry } from '../../../src/inspect/hashicorp/raft-log.ts';
+import { ChunkAssembler } from '../../../src/foreign/hashicorp/chunk-assembler.ts';
+import { summarizeCommand } from '../../../src/foreign/hashicorp/describe-entry.ts';
+import { decodeGoTimeMs, type HashicorpEntry } from '../../../src/foreign/hashicorp/raft-log.ts';
 import { EMPTY_BYTES } from '../../../src/lib/bytes.ts';
 
 /** A map of MessagePack with one field, whose value is nil. */

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
+import { readStateFileKeys } from '../../../src/foreign/open/state-file.ts';
 import { createLogSource } from '../../../src/inspect/log/create-source.ts';
 import { dumpLog, inspectLog } from '../../../src/inspect/log/entry/output-rows.ts';
 import { SecretMasker } from '../../../src/inspect/log/entry/secrets.ts';
@@ -10,7 +11,6 @@ import type { ForeignKeyChange } from '../../../src/inspect/log/foreign/key-hist
 import type { LogLocation } from '../../../src/inspect/log/locate.ts';
 import { readKeyState } from '../../../src/inspect/log/replay/log-replay.ts';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
-import { readStateFileKeys } from '../../../src/inspect/open/state-file.ts';
 import { bisectLog, compileBisectCondition } from '../../../src/inspect/tools/history/bisect.ts';
 import { readKeyHistory } from '../../../src/inspect/tools/history/blame.ts';
 import { computeLogStats } from '../../../src/inspect/tools/report/stats.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { ChunkAssembler } from '../../../src/inspect/hashicorp/chunk-assembler.ts';
-import { summarizeCommand } from '../../../src/inspect/hashicorp/describe-entry.ts';
-import { HashicorpReplay } from '../../../src/inspect/hashicorp/program-replay.ts';
+import { ChunkAssembler } from '../../../src/foreign/hashicorp/chunk-assembler.ts';
+import { summarizeCommand } from '../../../src/foreign/hashicorp/describe-entry.ts';
+import { HashicorpReplay } from '../../../src/foreign/hashicorp/program-replay.ts';
 import { createLogSource } from '../../../src/inspect/log/create-source.ts';
 import { readKeyState } from '../../../src/inspect/log/replay/log-replay.ts';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { RAFT_BOLTDB, RAFT_WAL } from '../../../src/inspect/hashicorp/format.ts';
+import { RAFT_BOLTDB, RAFT_WAL } from '../../../src/foreign/hashicorp/format.ts';
 import { SegmentWriter } from '../../support/raft-wal.ts';
 import { readForeign } from '../../support/read-foreign.ts';
 

@@ -2,7 +2,8 @@ import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { loadMemberNames } from '../../../src/cli/log/member-names.ts';
-import { RAFT_BOLTDB } from '../../../src/inspect/hashicorp/format.ts';
+import { measureMsgpack } from '../../../src/foreign/containers/msgpack.ts';
+import { RAFT_BOLTDB } from '../../../src/foreign/hashicorp/format.ts';
 import { MemberHistory } from '../../../src/inspect/log/entry/members.ts';
 import { inspectLog } from '../../../src/inspect/log/entry/output-rows.ts';
 import type { LogLocation } from '../../../src/inspect/log/locate.ts';
@@ -10,7 +11,6 @@ import { loadServerNames } from '../../../src/inspect/log/names.ts';
 import type { ForeignFormat } from '../../../src/inspect/model/log-format.ts';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { SCAN_CHUNK_BYTES } from '../../../src/lib/limits.ts';
-import { measureMsgpack } from '../../../src/logfmt/containers/msgpack.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { unpackFixture } from '../../support/unpack-fixture.ts';
 import { collect } from '../temp-dir.ts';

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { decodeEtcdPayload, ENTRY_NORMAL } from '../../../src/inspect/etcd/format/describe-entry.ts';
-import { isEtcdSecret, maskEtcdSecrets } from '../../../src/inspect/etcd/format/secrets.ts';
+import { decodeEtcdPayload, ENTRY_NORMAL } from '../../../src/foreign/etcd/format/describe-entry.ts';
+import { isEtcdSecret, maskEtcdSecrets } from '../../../src/foreign/etcd/format/secrets.ts';
 import { ForeignDetails } from '../../../src/inspect/model/foreign-entry.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { field } from '../../support/etcd-wal.ts';

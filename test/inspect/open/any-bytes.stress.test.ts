@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { ETCD_LOG_FORMAT } from '../../../src/inspect/etcd/system.ts';
-import { RAFT_BOLTDB, RAFT_WAL } from '../../../src/inspect/hashicorp/format.ts';
+import { ETCD_LOG_FORMAT } from '../../../src/foreign/etcd/system.ts';
+import { RAFT_BOLTDB, RAFT_WAL } from '../../../src/foreign/hashicorp/format.ts';
 import { createPrng, nextInteger, type Prng } from '../../../src/lib/prng.ts';
 import { readForeign } from '../../support/read-foreign.ts';
 import { SEED, scaled } from '../../support/scale.ts';

@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { findInstalledServers } from '../../../src/inspect/open/installed-servers.ts';
+import { findInstalledServers } from '../../../src/foreign/open/installed-servers.ts';
 import { toSlashPath } from '../../../src/lib/sys/platform/files.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 

@@ -1,8 +1,8 @@
 import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
 import { maskArguments } from '../../../src/cli/secret-arguments.ts';
+import { readEncryptionConfig } from '../../../src/foreign/etcd/encryption/read-config.ts';
 import { Credentials, createClient, startNode } from '../../../src/index.ts';
-import { readEncryptionConfig } from '../../../src/inspect/etcd/encryption/read-config.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const BODY = 'MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg/q7Lm4Zr9Tb3Vw8Y';

@@ -6,11 +6,11 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { connect, createSecureContext, createServer } from 'node:tls';
+import { MemberClient } from '../../../src/foreign/etcd/live/member-client.ts';
 import { HttpServer } from '../../../src/net/http/http-server.ts';
 import { TEXT_CONTENT_TYPE } from '../../../src/net/http/route.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
-import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
 
 const CONNECTIONS_PER_ROUND = 5;
 const ROUNDS = 11;

@@ -7,12 +7,12 @@ import { describe, expect, it, onTestFinished } from 'vitest';
 import { sendHttpRequest } from '../../../src/client/transport/http-request.ts';
 import { classifyProbeFailure } from '../../../src/client/transport/response-outcome.ts';
 import { UndiciConnections } from '../../../src/client/transport/undici-connections.ts';
+import { MemberClient } from '../../../src/foreign/etcd/live/member-client.ts';
 import { HttpAgents } from '../../../src/net/http/agents.ts';
 import { type ExchangeResult, sendExchange } from '../../../src/net/http/exchange.ts';
 import { openPool } from '../../../src/net/http/open-pool.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
-import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
 import { createSocketDialer } from '../../../src/raft/transport/socket-stream.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 

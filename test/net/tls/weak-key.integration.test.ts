@@ -7,10 +7,10 @@ import { join } from 'node:path';
 import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { listCertificateRows } from '../../../src/cli/node/certificates.ts';
 import { sendHttpRequest } from '../../../src/client/transport/http-request.ts';
+import { MemberClient } from '../../../src/foreign/etcd/live/member-client.ts';
 import { HttpAgents } from '../../../src/net/http/agents.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import { readPem } from '../../../src/net/tls/pem.ts';
-import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
 import { requireProgram } from '../../support/programs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 

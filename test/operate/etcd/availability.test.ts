@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
-import { getInstallationAdvice } from '../../../src/operate/etcd/installation-advice.ts';
-import { parsePrometheusText } from '../../../src/operate/etcd/metrics.ts';
-import { buildEtcdObservation, type MemberPollResult } from '../../../src/operate/etcd/observation.ts';
-import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
-import type { EtcdStatus } from '../../../src/operate/etcd/responses.ts';
+import { getInstallationAdvice } from '../../../src/foreign/etcd/live/installation-advice.ts';
+import { parsePrometheusText } from '../../../src/foreign/etcd/live/metrics.ts';
+import { buildEtcdObservation, type MemberPollResult } from '../../../src/foreign/etcd/live/observation.ts';
+import { buildEtcdOverview } from '../../../src/foreign/etcd/live/overview.ts';
+import type { EtcdStatus } from '../../../src/foreign/etcd/live/responses.ts';
 import { renderClusterStatus } from '../../support/piped.ts';
 import { CONTEXT } from './rule-context.ts';
 

@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
+import { diagnoseClientCertificate } from '../../../src/foreign/etcd/live/certificate-problems.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
-import { diagnoseClientCertificate } from '../../../src/operate/etcd/certificate-problems.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('names what is wrong with the certificate that members do not accept', async () => {

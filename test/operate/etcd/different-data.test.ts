@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import {
   buildEtcdObservation,
   type DataHash,
   type EtcdMember,
   type MemberPollResult,
-} from '../../../src/operate/etcd/observation.ts';
-import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
-import { pollMember } from '../../../src/operate/etcd/poll-member.ts';
-import { ETCD_REQUESTS } from '../../../src/operate/etcd/requests.ts';
+} from '../../../src/foreign/etcd/live/observation.ts';
+import { buildEtcdOverview } from '../../../src/foreign/etcd/live/overview.ts';
+import { pollMember } from '../../../src/foreign/etcd/live/poll-member.ts';
+import { ETCD_REQUESTS } from '../../../src/foreign/etcd/live/requests.ts';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { CONTEXT } from './rule-context.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];

@@ -2,10 +2,10 @@ import { createServer } from 'node:http';
 import { createServer as createHttp2Server } from 'node:http2';
 import type { AddressInfo, Server } from 'node:net';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
-import { detectEtcd } from '../../../src/operate/etcd/detect-etcd.ts';
-import { type EtcdTarget, EtcdWatcher } from '../../../src/operate/etcd/etcd-watcher.ts';
-import { formatEtcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
-import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
+import { detectEtcd } from '../../../src/foreign/etcd/live/detect-etcd.ts';
+import { type EtcdTarget, EtcdWatcher } from '../../../src/foreign/etcd/live/etcd-watcher.ts';
+import { formatEtcdctlCommand } from '../../../src/foreign/etcd/live/etcdctl.ts';
+import { MemberClient } from '../../../src/foreign/etcd/live/member-client.ts';
 import { memberServer } from './member-server.ts';
 
 function watcherOf(target: Pick<EtcdTarget, 'urls' | 'credentials'>): EtcdWatcher {

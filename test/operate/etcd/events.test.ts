@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
-import { collectEtcdEvents } from '../../../src/operate/etcd/events.ts';
-import { parsePrometheusText } from '../../../src/operate/etcd/metrics.ts';
-import { buildEtcdObservation } from '../../../src/operate/etcd/observation.ts';
-import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
+import { collectEtcdEvents } from '../../../src/foreign/etcd/live/events.ts';
+import { parsePrometheusText } from '../../../src/foreign/etcd/live/metrics.ts';
+import { buildEtcdObservation } from '../../../src/foreign/etcd/live/observation.ts';
+import { buildEtcdOverview } from '../../../src/foreign/etcd/live/overview.ts';
 import { reconstructPeriods } from '../../../src/operate/monitor/timeline/timeline.ts';
 import { CONTEXT } from './rule-context.ts';
 

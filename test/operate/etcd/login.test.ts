@@ -1,6 +1,6 @@
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { EtcdLogin } from '../../../src/foreign/etcd/live/login.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
-import { EtcdLogin } from '../../../src/operate/etcd/login.ts';
 
 /** A login to members that answer the first request with this status, and the others with a token. */
 function loginWith(firstStatus: number) {

@@ -4,9 +4,9 @@ import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { loadCredentials } from '../../../src/cli/cluster/find-cluster.ts';
+import { MemberClient } from '../../../src/foreign/etcd/live/member-client.ts';
+import { ETCD_REQUESTS } from '../../../src/foreign/etcd/live/requests.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
-import { MemberClient } from '../../../src/operate/etcd/member-client.ts';
-import { ETCD_REQUESTS } from '../../../src/operate/etcd/requests.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('an expired peer certificate is read without a request', async () => {

@@ -2,13 +2,13 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { vi } from 'vitest';
+import { formatEtcdctlCommand } from '../../../src/foreign/etcd/live/etcdctl.ts';
+import { buildEtcdObservation, type MemberPollResult } from '../../../src/foreign/etcd/live/observation.ts';
+import { buildEtcdOverview } from '../../../src/foreign/etcd/live/overview.ts';
+import { pollMember } from '../../../src/foreign/etcd/live/poll-member.ts';
+import type { MemberRequest } from '../../../src/foreign/etcd/live/requests.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import type { ExchangeResult } from '../../../src/net/http/exchange.ts';
-import { formatEtcdctlCommand } from '../../../src/operate/etcd/etcdctl.ts';
-import { buildEtcdObservation, type MemberPollResult } from '../../../src/operate/etcd/observation.ts';
-import { buildEtcdOverview } from '../../../src/operate/etcd/overview.ts';
-import { pollMember } from '../../../src/operate/etcd/poll-member.ts';
-import type { MemberRequest } from '../../../src/operate/etcd/requests.ts';
 import type { ClusterOverview } from '../../../src/operate/health/overview.ts';
 import { CONTEXT } from './rule-context.ts';
 

@@ -1,6 +1,7 @@
 // Renders the payload of a log entry for the inspector's detail pane. A `foreign` entry comes from a log of etcd,
 // Consul, Nomad or Vault. A `level` entry raises the cluster's feature level.
 
+import { formatWrittenValue } from '../../../foreign/etcd/etcd-text.ts';
 import { type ChangeBounds, hasClockGoneBack, type TimedEntry } from '../../../inspect/log/entry/change-times.ts';
 import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
 import type { MemberHistory } from '../../../inspect/log/entry/members.ts';
@@ -20,7 +21,6 @@ import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';
 import type { Configuration, Member } from '../../../raft/model/configuration.ts';
 import { type Line, type Style, span } from '../screen/line.ts';
 import { truncateToWidth, wrapParagraph } from '../screen/text-width.ts';
-import { formatWrittenValue } from './etcd-text.ts';
 
 /** The rest of a longer text would not be visible in any terminal. */
 export const FIELD_CHARACTERS_MAX = 2_000;

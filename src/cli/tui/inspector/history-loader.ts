@@ -1,6 +1,7 @@
 // Loads the effect of the log inspector's selected entry: how it changed a key, and the key's previous and next change.
 
-import { findResourcePrefix, RootFinder } from '../../../inspect/etcd/kubernetes/key-roots.ts';
+import { formatObject, formatUndeleteCommand } from '../../../foreign/etcd/etcd-text.ts';
+import { findResourcePrefix, RootFinder } from '../../../foreign/kubernetes/key-roots.ts';
 import { createLogSource } from '../../../inspect/log/create-source.ts';
 import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
 import { type AnyPayload, decodeEntryPayload, listTransactionChanges } from '../../../inspect/log/entry/payload.ts';
@@ -18,7 +19,6 @@ import { maxBigInt } from '../../../lib/math.ts';
 import type { SuggestedArgs } from '../../../lib/text/suggestion.ts';
 import { listAccesses } from '../../../machines/kv/operations.ts';
 import type { LiveLog } from '../../log/live-log.ts';
-import { formatObject, formatUndeleteCommand } from './etcd-text.ts';
 import { computeInspectorLayout, hasPendingKeyChangeJump, type InspectorState } from './inspector-state.ts';
 import { findRow, isSameRow } from './list-view.ts';
 

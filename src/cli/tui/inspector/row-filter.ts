@@ -1,4 +1,4 @@
-import { isLeaseTraffic } from '../../../inspect/etcd/kubernetes/lease-traffic.ts';
+import { isLeaseTraffic } from '../../../foreign/etcd/format/lease-traffic.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
 import { FilteredLog } from '../../../inspect/tools/browse/filtered-log.ts';
 import { RaftError } from '../../../lib/errors.ts';

@@ -1,5 +1,11 @@
 // Decides at which moment two states are compared, and how each is read.
 
+import {
+  detectStateFormat,
+  isStateFile,
+  readStateFileKeys,
+  throwIfUnrecognizable,
+} from '../../../foreign/open/state-file.ts';
 import { createUsageError } from '../../../lib/errors.ts';
 import { minBigInt } from '../../../lib/math.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
@@ -11,7 +17,6 @@ import { isRevisionLog, type LogLocation, openHistory } from '../../log/locate.t
 import { readStateAt } from '../../log/replay/read-state.ts';
 import type { KeySource, StoredRevisions } from '../../model/history.ts';
 import type { KeyState } from '../../model/key-state.ts';
-import { detectStateFormat, isStateFile, readStateFileKeys, throwIfUnrecognizable } from '../../open/state-file.ts';
 import { createReplaySource } from './key-sources.ts';
 
 /** Without `at` and `revision`, it means the newest state. */

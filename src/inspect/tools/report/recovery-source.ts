@@ -1,5 +1,6 @@
 // Examines the servers of a cluster that has lost a majority, and lets their system plan the recovery.
 
+import { findMissingLogCase } from '../../../foreign/open/detect-log.ts';
 import { requirePresent } from '../../../lib/assert.ts';
 import { maxBigInt } from '../../../lib/math.ts';
 import { createLogSource } from '../../log/create-source.ts';
@@ -8,7 +9,6 @@ import type { NamedLog } from '../../log/log-cursor.ts';
 import type { ServerExamination } from '../../log/log-source.ts';
 import type { OnProgress } from '../../log/progress.ts';
 import type { Candidate, PlanRecovery, RecoveryChoice } from '../../model/recovery.ts';
-import { findMissingLogCase } from '../../open/detect-log.ts';
 import type { DiffSummary } from './diff.ts';
 
 export type ExaminedLog = NamedLog & ServerExamination;

@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { locateRevisions } from '../../../../src/inspect/etcd/system.ts';
+import { locateRevisions } from '../../../../src/foreign/etcd/system.ts';
 import type { LogLocation } from '../../../../src/inspect/log/locate.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { locateDamagedEtcd } from '../../../support/damaged-etcd.ts';

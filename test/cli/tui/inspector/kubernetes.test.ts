@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
 import { parse } from 'yaml';
-import { formatUndeleteCommand } from '../../../../src/cli/tui/inspector/etcd-text.ts';
+import { formatUndeleteCommand } from '../../../../src/foreign/etcd/etcd-text.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { Inspected } from '../inspected.ts';

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { decodeEtcdPayload, ENTRY_NORMAL } from '../../../../src/inspect/etcd/format/describe-entry.ts';
-import { findResourcePrefix } from '../../../../src/inspect/etcd/kubernetes/key-roots.ts';
-import { EtcdEffectReplay } from '../../../../src/inspect/etcd/store/effects.ts';
+import { decodeEtcdPayload, ENTRY_NORMAL } from '../../../../src/foreign/etcd/format/describe-entry.ts';
+import { EtcdEffectReplay } from '../../../../src/foreign/etcd/store/effects.ts';
+import { findResourcePrefix } from '../../../../src/foreign/kubernetes/key-roots.ts';
 import { concatBytes, encodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { field, message } from '../../../support/etcd-wal.ts';
 

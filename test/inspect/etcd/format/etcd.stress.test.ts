@@ -1,8 +1,8 @@
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { decodeRecordHead } from '../../../../src/inspect/etcd/format/wal-record.ts';
-import { ETCD_LOG_FORMAT } from '../../../../src/inspect/etcd/system.ts';
+import { decodeRecordHead } from '../../../../src/foreign/etcd/format/wal-record.ts';
+import { ETCD_LOG_FORMAT } from '../../../../src/foreign/etcd/system.ts';
 import type { LogEntry } from '../../../../src/inspect/model/foreign-entry.ts';
 import { requirePresent } from '../../../../src/lib/assert.ts';
 import { createPrng, nextInteger } from '../../../../src/lib/prng.ts';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { changesUsers } from '../../../../src/inspect/etcd/format/request.ts';
+import { changesUsers } from '../../../../src/foreign/etcd/format/request.ts';
 
 /** Fields of etcdserverpb.InternalRaftRequest. */
 it.each([

@@ -3,7 +3,7 @@ import { cpSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { locateRevisions } from '../../../../src/inspect/etcd/system.ts';
+import { locateRevisions } from '../../../../src/foreign/etcd/system.ts';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import type { LogLocation } from '../../../../src/inspect/log/locate.ts';
 import { readKeyAt, readStateAt } from '../../../../src/inspect/log/replay/read-state.ts';

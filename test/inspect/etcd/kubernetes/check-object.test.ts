@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { isDamagedObject } from '../../../../src/inspect/etcd/kubernetes/check-object.ts';
+import { isDamagedObject } from '../../../../src/foreign/kubernetes/check-object.ts';
 
 const KEY = '/registry/configmaps/default/a';
 const encodeField = (number: number, text: string) => String.fromCharCode(number * 8 + 2, text.length) + text;

@@ -3,11 +3,11 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { formatItemLine } from '../../../../src/cli/log/state-lines.ts';
-import { findUndecodable } from '../../../../src/cli/log/state-undecodable.ts';
-import { formatObject } from '../../../../src/cli/tui/inspector/etcd-text.ts';
-import { checkDecodability } from '../../../../src/inspect/etcd/kubernetes/decodability.ts';
-import { maskKubernetesObject } from '../../../../src/inspect/etcd/kubernetes/mask-object.ts';
-import { toEtcdItem } from '../../../../src/inspect/etcd/store/effects.ts';
+import { formatObject } from '../../../../src/foreign/etcd/etcd-text.ts';
+import { toEtcdItem } from '../../../../src/foreign/etcd/store/effects.ts';
+import { checkDecodability } from '../../../../src/foreign/kubernetes/decodability.ts';
+import { maskKubernetesObject } from '../../../../src/foreign/kubernetes/mask-object.ts';
+import { findUndecodable } from '../../../../src/foreign/open/state-undecodable.ts';
 import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
 import { describeKeyDifference } from '../../../../src/inspect/tools/report/key-diff.ts';
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { decodeStoredObject } from '../../../../src/inspect/etcd/kubernetes/decode-object.ts';
+import { decodeStoredObject } from '../../../../src/foreign/kubernetes/decode-object.ts';
 import {
   describeObjectDiff,
   findKubernetesWriteTimeMs,
   formatKubernetesValue,
   summarizeKubernetesValue,
-} from '../../../../src/inspect/etcd/kubernetes/describe-object.ts';
+} from '../../../../src/foreign/kubernetes/describe-object.ts';
 import { concatBytes, encodeUtf8, toBytes } from '../../../../src/lib/bytes.ts';
 
 type Fields = readonly (readonly [number: number, value: string | number | Fields | Uint8Array])[];

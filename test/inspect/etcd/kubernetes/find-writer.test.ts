@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { decodeObjectMetadata, findWritingManager } from '../../../../src/inspect/etcd/kubernetes/find-writer.ts';
-import { type AuditEvent, KeyAudit } from '../../../../src/inspect/etcd/kubernetes/key-audit.ts';
+import { decodeObjectMetadata, findWritingManager } from '../../../../src/foreign/kubernetes/find-writer.ts';
+import { type AuditEvent, KeyAudit } from '../../../../src/foreign/kubernetes/key-audit.ts';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import type { ForeignKeyChange } from '../../../../src/inspect/log/foreign/key-history.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';

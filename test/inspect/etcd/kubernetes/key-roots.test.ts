@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { RootFinder } from '../../../../src/inspect/etcd/kubernetes/key-roots.ts';
-import { parseObjectKey } from '../../../../src/inspect/etcd/undelete/object-key.ts';
+import { parseObjectKey } from '../../../../src/foreign/etcd/undelete/object-key.ts';
+import { RootFinder } from '../../../../src/foreign/kubernetes/key-roots.ts';
 import { concatBytes, encodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { field } from '../../../support/etcd-wal.ts';
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { formatKubernetesValue } from '../../../../src/inspect/etcd/kubernetes/describe-object.ts';
-import { getFields } from '../../../../src/inspect/etcd/kubernetes/field-table.ts';
-import { maskKubernetesObject } from '../../../../src/inspect/etcd/kubernetes/mask-object.ts';
+import { formatKubernetesValue } from '../../../../src/foreign/kubernetes/describe-object.ts';
+import { getFields } from '../../../../src/foreign/kubernetes/field-table.ts';
+import { maskKubernetesObject } from '../../../../src/foreign/kubernetes/mask-object.ts';
 import { decodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { field } from '../../../support/etcd-wal.ts';
 

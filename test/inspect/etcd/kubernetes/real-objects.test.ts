@@ -2,13 +2,13 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { decodeStoredObject } from '../../../../src/inspect/etcd/kubernetes/decode-object.ts';
+import { decodeStoredObject } from '../../../../src/foreign/kubernetes/decode-object.ts';
 import {
   describeObjectDiff,
   findKubernetesWriteTimeMs,
   summarizeKubernetesValue,
-} from '../../../../src/inspect/etcd/kubernetes/describe-object.ts';
-import { maskKubernetesObject } from '../../../../src/inspect/etcd/kubernetes/mask-object.ts';
+} from '../../../../src/foreign/kubernetes/describe-object.ts';
+import { maskKubernetesObject } from '../../../../src/foreign/kubernetes/mask-object.ts';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
 import type { ForeignKeyChange } from '../../../../src/inspect/log/foreign/key-history.ts';

@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { describeObjectDiff } from '../../../../src/inspect/etcd/kubernetes/describe-object.ts';
-import { maskKubernetesObject } from '../../../../src/inspect/etcd/kubernetes/mask-object.ts';
-import { formatYamlDocument, toKubectlObject } from '../../../../src/inspect/etcd/kubernetes/to-yaml.ts';
+import { describeObjectDiff } from '../../../../src/foreign/kubernetes/describe-object.ts';
+import { maskKubernetesObject } from '../../../../src/foreign/kubernetes/mask-object.ts';
+import { formatYamlDocument, toKubectlObject } from '../../../../src/foreign/kubernetes/to-yaml.ts';
 import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
 
 const FIXTURE = join(import.meta.dirname, '../../../fixtures/kubernetes-objects');

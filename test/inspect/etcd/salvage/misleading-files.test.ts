@@ -1,11 +1,11 @@
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeEach, expect, it } from 'vitest';
-import { KeyValue, V2Request } from '../../../../src/inspect/etcd/format/messages.ts';
-import { salvage } from '../../../../src/inspect/etcd/salvage/salvage.ts';
-import { findRemains } from '../../../../src/inspect/open/find-remains.ts';
-import { ProtoMessage } from '../../../../src/logfmt/containers/protobuf.ts';
-import { encodeProtoMessage } from '../../../../src/logfmt/replace-fields.ts';
+import { ProtoMessage } from '../../../../src/foreign/containers/protobuf.ts';
+import { encodeProtoMessage } from '../../../../src/foreign/containers/replace-fields.ts';
+import { findRemains } from '../../../../src/foreign/etcd/cli/find-remains.ts';
+import { KeyValue, V2Request } from '../../../../src/foreign/etcd/format/messages.ts';
+import { salvage } from '../../../../src/foreign/etcd/salvage/salvage.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { KUBERNETES_MEMBER_ID, WalWriter } from '../../../support/etcd-wal.ts';
 import { renderSalvage } from '../../../support/piped.ts';

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { salvage } from '../../../../src/inspect/etcd/salvage/salvage.ts';
-import { findRemains } from '../../../../src/inspect/open/find-remains.ts';
+import { findRemains } from '../../../../src/foreign/etcd/cli/find-remains.ts';
+import { salvage } from '../../../../src/foreign/etcd/salvage/salvage.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 

@@ -1,18 +1,18 @@
 import { expect, it } from 'vitest';
+import { encodeProtoField, encodeProtoMessage } from '../../../../src/foreign/containers/replace-fields.ts';
 import {
   Header,
   RaftRequest,
   RequestOp,
   TxnCompare,
   TxnRequest,
-} from '../../../../src/inspect/etcd/format/messages.ts';
-import type { BinaryKey } from '../../../../src/inspect/etcd/format/request.ts';
-import type { KeyVerdict } from '../../../../src/inspect/etcd/salvage/evidence.ts';
-import { toPosition } from '../../../../src/inspect/etcd/salvage/positions.ts';
-import { UnplacedWrites } from '../../../../src/inspect/etcd/salvage/unplaced-writes.ts';
+} from '../../../../src/foreign/etcd/format/messages.ts';
+import type { BinaryKey } from '../../../../src/foreign/etcd/format/request.ts';
+import type { KeyVerdict } from '../../../../src/foreign/etcd/salvage/evidence.ts';
+import { toPosition } from '../../../../src/foreign/etcd/salvage/positions.ts';
+import { UnplacedWrites } from '../../../../src/foreign/etcd/salvage/unplaced-writes.ts';
 import type { LogEntry } from '../../../../src/inspect/model/foreign-entry.ts';
 import { crc32 } from '../../../../src/logfmt/crc.ts';
-import { encodeProtoField, encodeProtoMessage } from '../../../../src/logfmt/replace-fields.ts';
 
 const FILE = { path: 'wal', name: 'wal', isLog: true };
 const encodeRange = (...ends: string[]) =>

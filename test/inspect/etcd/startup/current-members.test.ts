@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { findCurrentMembers } from '../../../../src/inspect/etcd/startup/current-members.ts';
+import { findCurrentMembers } from '../../../../src/foreign/etcd/startup/current-members.ts';
 import { createLogFiles } from '../../../../src/inspect/log/foreign/server-files.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { concatBytes, toBytes } from '../../../../src/lib/bytes.ts';

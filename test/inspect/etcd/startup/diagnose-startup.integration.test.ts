@@ -3,14 +3,14 @@ import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node
 import { dirname, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
-import { openMember } from '../../../../src/inspect/etcd/member.ts';
-import { isDatabaseMismatched } from '../../../../src/inspect/etcd/startup/member-files.ts';
-import { listUpgradeWarnings } from '../../../../src/inspect/etcd/startup/upgrade-warnings.ts';
+import { openMember } from '../../../../src/foreign/etcd/member.ts';
+import { isDatabaseMismatched } from '../../../../src/foreign/etcd/startup/member-files.ts';
+import { listUpgradeWarnings } from '../../../../src/foreign/etcd/startup/upgrade-warnings.ts';
+import { checkStateFile } from '../../../../src/foreign/open/state-file.ts';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { createServerFiles } from '../../../../src/inspect/log/foreign/server-files.ts';
 import type { VerifyOutcome } from '../../../../src/inspect/log/log-source.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
-import { checkStateFile } from '../../../../src/inspect/open/state-file.ts';
 import { requirePresent } from '../../../../src/lib/assert.ts';
 import { field, KUBERNETES_MEMBER_ID, message, WalWriter } from '../../../support/etcd-wal.ts';
 import { requireProgram } from '../../../support/programs.ts';

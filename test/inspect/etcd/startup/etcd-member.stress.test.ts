@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
-import { diagnoseEtcdStartup } from '../../../../src/inspect/etcd/startup/diagnose-startup.ts';
-import { readMemberDatabase, readMemberFiles } from '../../../../src/inspect/etcd/startup/member-files.ts';
+import { diagnoseEtcdStartup } from '../../../../src/foreign/etcd/startup/diagnose-startup.ts';
+import { readMemberDatabase, readMemberFiles } from '../../../../src/foreign/etcd/startup/member-files.ts';
 import type { CheckedLog, ServerFiles } from '../../../../src/inspect/model/log-format.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { createPrng, nextInteger, type Prng } from '../../../../src/lib/prng.ts';

@@ -7,11 +7,11 @@ import {
   type Operation,
   type OtherRequest,
   toBinaryKey,
-} from '../../../../src/inspect/etcd/format/request.ts';
-import { KeyStore } from '../../../../src/inspect/etcd/store/key-store.ts';
-import { PartialKeyStore } from '../../../../src/inspect/etcd/store/partial-store.ts';
-import { AuthStore } from '../../../../src/inspect/etcd/store/permissions.ts';
-import { EtcdReplay } from '../../../../src/inspect/etcd/store/replay.ts';
+} from '../../../../src/foreign/etcd/format/request.ts';
+import { KeyStore } from '../../../../src/foreign/etcd/store/key-store.ts';
+import { PartialKeyStore } from '../../../../src/foreign/etcd/store/partial-store.ts';
+import { AuthStore } from '../../../../src/foreign/etcd/store/permissions.ts';
+import { EtcdReplay } from '../../../../src/foreign/etcd/store/replay.ts';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { DeletionTracker } from '../../../../src/inspect/etcd/undelete/deletions.ts';
+import { DeletionTracker } from '../../../../src/foreign/etcd/undelete/deletions.ts';
 
 it('says that a vanished key may never have existed only if all its puts are assumed', () => {
   const tracker = new DeletionTracker(() => false);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { DeletionTracker } from '../../../../src/inspect/etcd/undelete/deletions.ts';
-import { keepOneCluster } from '../../../../src/inspect/etcd/undelete/one-cluster.ts';
+import { DeletionTracker } from '../../../../src/foreign/etcd/undelete/deletions.ts';
+import { keepOneCluster } from '../../../../src/foreign/etcd/undelete/one-cluster.ts';
 
 const NAMESPACE = Buffer.from('{"apiVersion":"v1","kind":"Namespace","metadata":{"name":"kube-system"}}');
 

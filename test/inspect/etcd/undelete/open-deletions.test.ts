@@ -1,15 +1,15 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { openMember } from '../../../../src/inspect/etcd/member.ts';
-import { locateRevisions } from '../../../../src/inspect/etcd/system.ts';
-import { type DeletionReader, readDeletions } from '../../../../src/inspect/etcd/undelete/deletions.ts';
-import { openDeletions } from '../../../../src/inspect/etcd/undelete/open-deletions.ts';
-import { readSelected } from '../../../../src/inspect/etcd/undelete/select.ts';
+import { encodeBoltFile } from '../../../../src/foreign/containers/bbolt-writer.ts';
+import { encodeProtoField as field } from '../../../../src/foreign/containers/replace-fields.ts';
+import { openMember } from '../../../../src/foreign/etcd/member.ts';
+import { locateRevisions } from '../../../../src/foreign/etcd/system.ts';
+import { type DeletionReader, readDeletions } from '../../../../src/foreign/etcd/undelete/deletions.ts';
+import { openDeletions } from '../../../../src/foreign/etcd/undelete/open-deletions.ts';
+import { readSelected } from '../../../../src/foreign/etcd/undelete/select.ts';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { concatBytes, encodeUtf8 } from '../../../../src/lib/bytes.ts';
-import { encodeBoltFile } from '../../../../src/logfmt/containers/bbolt-writer.ts';
-import { encodeProtoField as field } from '../../../../src/logfmt/replace-fields.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 
 const encodeObject = (metadata = {}) => encodeUtf8(JSON.stringify({ apiVersion: 'v1', kind: 'Any', metadata }));

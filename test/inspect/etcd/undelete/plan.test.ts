@@ -1,9 +1,9 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
-import { planAccident, reviewSelection } from '../../../../src/inspect/etcd/undelete/accident.ts';
-import { readDeletions } from '../../../../src/inspect/etcd/undelete/deletions.ts';
-import { readSelected, type UndeleteRequest } from '../../../../src/inspect/etcd/undelete/select.ts';
+import { planAccident, reviewSelection } from '../../../../src/foreign/etcd/undelete/accident.ts';
+import { readDeletions } from '../../../../src/foreign/etcd/undelete/deletions.ts';
+import { readSelected, type UndeleteRequest } from '../../../../src/foreign/etcd/undelete/select.ts';
 import type { ReplaySource } from '../../../../src/inspect/log/replay/log-replay.ts';
 import { EMPTY_BYTES, encodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { renderPlan } from '../../../support/piped.ts';

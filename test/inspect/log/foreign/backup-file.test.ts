@@ -3,9 +3,9 @@ import { dirname, join } from 'node:path';
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { toStateFileJson } from '../../../../src/cli/log/log-lines.ts';
-import { checkStateFile } from '../../../../src/inspect/open/state-file.ts';
+import { TarReader } from '../../../../src/foreign/containers/tar.ts';
+import { checkStateFile } from '../../../../src/foreign/open/state-file.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../../src/lib/bytes.ts';
-import { TarReader } from '../../../../src/logfmt/containers/tar.ts';
 import { TempDir } from '../../temp-dir.ts';
 
 const BACKUPS = join(import.meta.dirname, '../../../fixtures/backups');

@@ -1,14 +1,14 @@
 import { cp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { KeyReplay } from '../../../../src/inspect/hashicorp/key-replay.ts';
+import { KeyReplay } from '../../../../src/foreign/hashicorp/key-replay.ts';
+import { readStateFileKeys } from '../../../../src/foreign/open/state-file.ts';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
 import type { ForeignKeyChange } from '../../../../src/inspect/log/foreign/key-history.ts';
 import { readKeyState } from '../../../../src/inspect/log/replay/log-replay.ts';
 import { ForeignDetails, type RequestedChange } from '../../../../src/inspect/model/foreign-entry.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
-import { readStateFileKeys } from '../../../../src/inspect/open/state-file.ts';
 import { readKeyHistory } from '../../../../src/inspect/tools/history/blame.ts';
 import { decodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { collect, TempDir } from '../../temp-dir.ts';

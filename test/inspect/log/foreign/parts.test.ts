@@ -1,14 +1,14 @@
 import { expect, it } from 'vitest';
-import { decodeBoltEntry } from '../../../../src/inspect/hashicorp/bolt-reader.ts';
-import { RAFT_BOLTDB } from '../../../../src/inspect/hashicorp/format.ts';
-import { LogData, LogOperation } from '../../../../src/inspect/hashicorp/messages.ts';
+import { encodeProtoMessage } from '../../../../src/foreign/containers/replace-fields.ts';
+import { decodeBoltEntry } from '../../../../src/foreign/hashicorp/bolt-reader.ts';
+import { RAFT_BOLTDB } from '../../../../src/foreign/hashicorp/format.ts';
+import { LogData, LogOperation } from '../../../../src/foreign/hashicorp/messages.ts';
 import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
 import { ForeignIndexer } from '../../../../src/inspect/log/foreign/indexer.ts';
 import { readRowContents } from '../../../../src/inspect/log/index/row-content.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { findNearestMatch } from '../../../../src/inspect/tools/browse/search.ts';
 import { computeLogStats } from '../../../../src/inspect/tools/report/stats.ts';
-import { encodeProtoMessage } from '../../../../src/logfmt/replace-fields.ts';
 import { SegmentWriter, segmentFile } from '../../../support/raft-wal.ts';
 import { TempDir } from '../../temp-dir.ts';
 

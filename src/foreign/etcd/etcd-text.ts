@@ -1,0 +1,46 @@
+// What the inspector shows and copies to recover data from etcd: objects as YAML, and the command that undoes a delete.
+
+import type { RequestedChange } from '../../inspect/model/foreign-entry.ts';
+import type { KeyChangeContext } from '../../inspect/tools/history/key-history-loader.ts';
+import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
+import { isUndecodable, UNDECODABLE_MARK } from '../kubernetes/decodability.ts';
+import { formatKubernetesValue } from '../kubernetes/describe-object.ts';
+import { USUAL_ROOTS } from '../kubernetes/key-roots.ts';
+import { formatYamlDocument, quoteYamlString, toKubectlObject } from '../kubernetes/to-yaml.ts';
+import { isContainer, isTransientKey, parseObjectKey } from './undelete/object-key.ts';
+import { formatResource } from './undelete/stored-object.ts';
+
+/** Formats a value as `kubectl get -o yaml` does, or an unknown kind field by field. Undefined if it is no object. */
+export function formatObject(value: Uint8Array, key?: string): string | undefined {
+  if (isUndecodable(value, key)) return `# ${UNDECODABLE_MARK}.\n`;
+  const result = toKubectlObject(value);
+  if (result.object === undefined) return formatKubernetesValue(value);
+  const metadata = { ...Object(result.object.metadata), managedFields: undefined };
+  const comments = result.unknownFields.map((path) => `# Omits the unknown field ${quoteYamlString(path)}\n`);
+  return comments.join('') + formatYamlDocument({ ...result.object, metadata });
+}
+
+export function formatWrittenValue({ key, bytes, value }: RequestedChange): string {
+  return (bytes && formatObject(bytes, key)) ?? value;
+}
+
+/** Returns undefined if `raft log undelete` would not write the deleted key. */
+export function formatUndeleteCommand(
+  { key, change, next }: KeyChangeContext,
+  roots: readonly string[],
+  logArguments: SuggestedArgs,
+): string | undefined {
+  // Such a key would be taken for a flag, or cannot be typed.
+  if (/^-|[\p{C}\ufffd]/u.test(key) || isTransientKey(key, roots)) return undefined;
+  const format = (...args: SuggestedArgs) => suggest('log undelete', [...logArguments, ...args]);
+  const object = parseObjectKey(key, roots);
+  if (object === undefined) return next === undefined ? format(key, { output: 'restore.txn' }) : undefined;
+  return format(`${formatResource(object)}/${object.name}`, {
+    n: object.namespace,
+    // An object that was created again may also have been deleted again.
+    until: next !== undefined && (change?.time ?? undefined),
+    'etcd-prefix': !USUAL_ROOTS.includes(object.root) && object.root,
+    secrets: object.resource === 'secrets' || isContainer(object),
+    output: `${object.name}.yaml`,
+  });
+}
