@@ -1,10 +1,10 @@
 // Text output for the history of a key. A native change comes from this program's log, and a foreign one from a log
 // of etcd, Consul, Nomad or Vault.
 
-import type { AuditUser } from '../../foreign/kubernetes/key-audit.ts';
 import { formatTextPreview, PREVIEW_CHARACTERS_MAX } from '../../inspect/log/entry/preview.ts';
 import type { ForeignKeyChange } from '../../inspect/log/foreign/key-history.ts';
 import type { KeyChange } from '../../inspect/log/replay/log-replay.ts';
+import type { AuditUser } from '../../inspect/model/kubernetes-write.ts';
 import { formatLocalTime } from '../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
 import { formatOperation } from '../../machines/kv/operations.ts';

@@ -1,13 +1,18 @@
 // Formats the output of `raft log state`.
 
 import { formatEtcdId } from '../../foreign/etcd/format/describe-entry.ts';
-import { toKeyBytes } from '../../foreign/etcd/format/request.ts';
 import type { EtcdItem } from '../../foreign/etcd/store/effects.ts';
-import { UNDECODABLE_MARK } from '../../foreign/kubernetes/decodability.ts';
 import { formatCommandPreview } from '../../inspect/log/entry/preview.ts';
 import { isMaskedValue } from '../../inspect/log/entry/secrets.ts';
+import { toKeyBytes } from '../../inspect/model/binary-key.ts';
 import { qualifyKey } from '../../inspect/model/foreign-entry.ts';
-import { checkItem, type KeyState, type KeyStateItem, type StateObject } from '../../inspect/model/key-state.ts';
+import {
+  checkItem,
+  type KeyState,
+  type KeyStateItem,
+  type StateObject,
+  UNDECODABLE_MARK,
+} from '../../inspect/model/key-state.ts';
 import { toBytes, tryDecodeUtf8 } from '../../lib/bytes.ts';
 import { formatUtcTime } from '../../lib/sys/format-time.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';

@@ -21,7 +21,6 @@ import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { formatItemLine, formatStateHeading, renderObjects, toStateJsonItem } from '../../cli/log/state-lines.ts';
 import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
 import type { Keyring } from '../../foreign/etcd/encryption/keyring.ts';
-import { UNDECODABLE_MARK } from '../../foreign/kubernetes/decodability.ts';
 import { readStateFileKeys } from '../../foreign/open/state-file.ts';
 import {
   createUncheckedError,
@@ -39,7 +38,7 @@ import type { ReplayReadOptions } from '../../inspect/log/replay/log-replay.ts';
 import { readMachineState, renderMachineState } from '../../inspect/log/replay/machine-state.ts';
 import { readKeyAt, readStateAt } from '../../inspect/log/replay/read-state.ts';
 import { hasKeyName, type NamespacedKey, qualifyKey } from '../../inspect/model/foreign-entry.ts';
-import { checkItem, type KeyState, type KeyStateItem } from '../../inspect/model/key-state.ts';
+import { checkItem, type KeyState, type KeyStateItem, UNDECODABLE_MARK } from '../../inspect/model/key-state.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';

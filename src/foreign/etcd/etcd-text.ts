@@ -1,9 +1,10 @@
 // What the inspector shows and copies to recover data from etcd: objects as YAML, and the command that undoes a delete.
 
 import type { RequestedChange } from '../../inspect/model/foreign-entry.ts';
+import { UNDECODABLE_MARK } from '../../inspect/model/key-state.ts';
 import type { KeyChangeContext } from '../../inspect/tools/history/key-history-loader.ts';
 import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
-import { isUndecodable, UNDECODABLE_MARK } from '../kubernetes/decodability.ts';
+import { isUndecodable } from '../kubernetes/decodability.ts';
 import { formatKubernetesValue } from '../kubernetes/describe-object.ts';
 import { USUAL_ROOTS } from '../kubernetes/key-roots.ts';
 import { formatYamlDocument, quoteYamlString, toKubectlObject } from '../kubernetes/to-yaml.ts';

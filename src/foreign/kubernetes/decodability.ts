@@ -9,8 +9,6 @@ import { getFields, hasType, isMisspelledType } from './field-table.ts';
 import { findRoot } from './key-roots.ts';
 import { IntOrString, MapEntry } from './messages.ts';
 
-export const UNDECODABLE_MARK = 'Kubernetes cannot decode this value';
-
 /** Other programs use /registry too, so a value needs the remains of an object. Without `key`, only an envelope counts. */
 export function checkDecodability(value: Uint8Array, key = ''): Decodability {
   if (startsWith(value, ENCRYPTED_PREFIX)) return 'encrypted';

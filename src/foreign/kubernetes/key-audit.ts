@@ -3,17 +3,10 @@
 // named only if a request shows that it made the change, and no request of another user could have made it.
 // One case cannot be told apart: the log lacks the real request, but has a repetition of it from the same moment.
 
-import type { KubernetesWrite } from '../../inspect/model/kubernetes-write.ts';
+import type { AuditUser, KubernetesWrite } from '../../inspect/model/kubernetes-write.ts';
 import { findOwnValue, isRecord, isShallowJson } from '../../lib/json.ts';
 import { parseSeconds } from './find-writer.ts';
 import { findRoot } from './key-roots.ts';
-
-export interface AuditUser {
-  /** The user who authenticated. */
-  readonly user: string;
-  /** The user as whom the request ran (`kubectl --as`), or null. */
-  readonly impersonatedUser: string | null;
-}
 
 interface ApiObject {
   readonly metadata?: { readonly name?: string; readonly uid?: string; readonly resourceVersion?: string };

@@ -1,10 +1,9 @@
 // Formats the output of `raft log state --format yaml`. Load this module lazily, because `yaml` is slow to load.
 
 import type { SecretMasker } from '../../inspect/log/entry/secrets.ts';
-import { checkItem, type KeyStateItem } from '../../inspect/model/key-state.ts';
+import { checkItem, type KeyStateItem, UNDECODABLE_MARK } from '../../inspect/model/key-state.ts';
 import { toBytes } from '../../lib/bytes.ts';
 import { escapeControlCharacters } from '../../lib/text/terminal-escape.ts';
-import { UNDECODABLE_MARK } from './decodability.ts';
 import { formatYamlDocument, toKubectlObject } from './to-yaml.ts';
 
 export interface YamlDocument {

@@ -12,7 +12,7 @@ import { type OnProgress, readFileSize } from '../../inspect/log/progress.ts';
 import type { SavedReplay } from '../../inspect/model/foreign-replay.ts';
 import type { KeyState } from '../../inspect/model/key-state.ts';
 import type { StateFormat } from '../../inspect/model/log-format.ts';
-import { DamagedArchiveError, decompress } from '../../inspect/open/unpack.ts';
+import { DamagedArchiveError, decompress } from '../../inspect/open/decompress.ts';
 import { EMPTY_BYTES } from '../../lib/bytes.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { tryParseJson } from '../../lib/json.ts';

@@ -46,6 +46,8 @@ export interface KeyStateItem extends NamespacedKey {
 
 export type Decodability = 'decodable' | 'undecodable' | 'encrypted' | 'cbor' | 'unknown-kind' | 'not-an-object';
 
+export const UNDECODABLE_MARK = 'Kubernetes cannot decode this value';
+
 /** A part of Nomad's state that is not a key. */
 export interface StateObject {
   readonly type: 'job' | 'token';

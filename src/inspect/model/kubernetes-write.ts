@@ -30,3 +30,10 @@ export interface ObjectMetadata {
   /** For the Lease of a node: the node. */
   node?: string;
 }
+
+export interface AuditUser {
+  /** The user who authenticated. */
+  readonly user: string;
+  /** The user as whom the request ran (`kubectl --as`), or null. */
+  readonly impersonatedUser: string | null;
+}

@@ -3,8 +3,8 @@ import { expect, it } from 'vitest';
 import { planImport } from '../../../src/cli/kv/import-plan.ts';
 import { parseJsonDocuments } from '../../../src/cli/kv/json-documents.ts';
 import { toStateJsonItem } from '../../../src/cli/log/state-lines.ts';
-import { toBinaryKey } from '../../../src/foreign/etcd/format/request.ts';
 import { SecretMasker } from '../../../src/inspect/log/entry/secrets.ts';
+import { toBinaryKey } from '../../../src/inspect/model/binary-key.ts';
 
 const plan = (file: string | Uint8Array, options?: Parameters<typeof planImport>[1]) =>
   planImport(parseJsonDocuments(Buffer.from(file), 'FILE'), options);

@@ -1,11 +1,12 @@
 // Describes etcd log entries on one line and lists the keys that they change.
 
 import type { ForeignMember, ForeignPayload, RequestedChange } from '../../../inspect/model/foreign-entry.ts';
+import { UNDECODABLE_MARK } from '../../../inspect/model/key-state.ts';
 import { areBytesEqual, compareBytes, decodeUtf8, encodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
 import { ProtoMessage } from '../../containers/protobuf.ts';
-import { isUndecodable, UNDECODABLE_MARK } from '../../kubernetes/decodability.ts';
+import { isUndecodable } from '../../kubernetes/decodability.ts';
 import { summarizeKubernetesValue } from '../../kubernetes/describe-object.ts';
 import { findResourcePrefix } from '../../kubernetes/key-roots.ts';
 import {

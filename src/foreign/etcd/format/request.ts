@@ -1,5 +1,6 @@
 // Decodes the v3 requests in etcd log entries (etcdserverpb.InternalRaftRequest) into typed operations.
 
+import { type BinaryKey, toBinaryKey } from '../../../inspect/model/binary-key.ts';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { FieldReader, ProtoMessage } from '../../containers/protobuf.ts';
 import {
@@ -14,9 +15,6 @@ import {
   TxnRequest,
   V2Request,
 } from './messages.ts';
-
-/** A key as a Latin-1 string, one character per byte, so that string order equals byte order. */
-export type BinaryKey = string & { readonly _binaryKey: never };
 
 /** The keys from `key` to `end` (exclusive). See `EMPTY_KEY` and `OPEN_END` for the special values of `end`. */
 export interface KeyRange {
@@ -276,12 +274,4 @@ export const OPEN_END = '\0' as BinaryKey;
 export function isKeyInRange(key: BinaryKey, { key: start, end }: KeyRange): boolean {
   if (end === EMPTY_KEY) return key === start;
   return key >= start && (end === OPEN_END || key < end);
-}
-
-export function toBinaryKey(bytes: Uint8Array): BinaryKey {
-  return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('latin1') as BinaryKey;
-}
-
-export function toKeyBytes(key: BinaryKey): Uint8Array {
-  return Buffer.from(key, 'latin1');
 }

@@ -1,9 +1,10 @@
 // Replays etcd's log from an old revision of a database. The database has the keys of that time, but only today's
 // leases, so the replay cannot tell all requests that etcd refused. The later revisions tell that.
 
+import { type BinaryKey, toKeyBytes } from '../../../inspect/model/binary-key.ts';
 import { copyOrFingerprint } from '../../../inspect/model/foreign-replay.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
-import { type BinaryKey, type EtcdRequest, toKeyBytes } from '../format/request.ts';
+import type { EtcdRequest } from '../format/request.ts';
 import { type Certainty, KeyStore, type StoreChange, type StoredKey } from '../store/key-store.ts';
 import type { AuthStore } from '../store/permissions.ts';
 import { type EtcdApplyResult, EtcdReplay } from '../store/replay.ts';

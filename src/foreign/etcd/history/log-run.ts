@@ -1,10 +1,10 @@
 // Summarizes consecutive entries of a log: what may have changed a key, or made etcd refuse that.
 
+import type { BinaryKey } from '../../../inspect/model/binary-key.ts';
 import type { LogEntry } from '../../../inspect/model/foreign-entry.ts';
 import { ProtoMessage } from '../../containers/protobuf.ts';
 import { CompactionRequest, LeaseGrantRequest, LeaseRevokeRequest, RaftRequest } from '../format/messages.ts';
 import {
-  type BinaryKey,
   changesAlarms,
   changesUsers,
   decodeEtcdRequest,

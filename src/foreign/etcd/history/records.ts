@@ -1,6 +1,7 @@
 // Reads the `key` bucket of etcd's database. It has one record for each change since the last compaction, and one for
 // each key that existed then. A record's key is its revision, and its value is an mvccpb.KeyValue.
 
+import { type BinaryKey, toBinaryKey } from '../../../inspect/model/binary-key.ts';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import { type BucketVisitor, readBucket, readBuckets } from '../../containers/bbolt-buckets.ts';
@@ -8,7 +9,7 @@ import type { BoltItem } from '../../containers/bbolt-pages.ts';
 import { FieldReader } from '../../containers/protobuf.ts';
 import { KeyValue } from '../format/messages.ts';
 import { type DatabaseMetadata, decodeMetadata, METADATA_BUCKETS } from '../format/metadata.ts';
-import { type BinaryKey, EMPTY_KEY, toBinaryKey } from '../format/request.ts';
+import { EMPTY_KEY } from '../format/request.ts';
 import { decodeSubRevision, decodeUint64BE, isTombstone } from '../format/revisions.ts';
 import type { StoredKey } from '../store/key-store.ts';
 

@@ -2,6 +2,7 @@
 // revision after the last compaction becomes the request that makes its changes. Its index is the revision.
 
 import { basename } from 'node:path';
+import { toKeyBytes } from '../../../inspect/model/binary-key.ts';
 import { ForeignDetails, type LogEntry } from '../../../inspect/model/foreign-entry.ts';
 import type {
   ForeignFormat,
@@ -17,7 +18,6 @@ import { readAhead } from '../../containers/read-ahead.ts';
 import { encodeProtoField, encodeProtoMessage } from '../../containers/replace-fields.ts';
 import { decodeEtcdPayload, ENTRY_NORMAL } from '../format/describe-entry.ts';
 import { DeleteRangeRequest, KeyValue, PutRequest, RaftRequest, RequestOp, TxnRequest } from '../format/messages.ts';
-import { toKeyBytes } from '../format/request.ts';
 import { isTombstone, REVISION_KEY_BYTES } from '../format/revisions.ts';
 import { decodeRecord, type KeyRecord, openEtcdDatabase } from './records.ts';
 

@@ -1,13 +1,13 @@
 // Reads one side of a comparison of keys straight from etcd's database.
 
 import { readBytes } from '../../../inspect/log/log-file.ts';
+import { type BinaryKey, toKeyBytes } from '../../../inspect/model/binary-key.ts';
 import type { KeySource, StoredRevisions } from '../../../inspect/model/history.ts';
 import type { KeyStateItem } from '../../../inspect/model/key-state.ts';
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
 import { createUnreadableFileError, type DatabaseFile } from '../database-file.ts';
 import { formatEtcdId } from '../format/describe-entry.ts';
-import { type BinaryKey, toKeyBytes } from '../format/request.ts';
 import { REVISION_KEY_BYTES } from '../format/revisions.ts';
 import type { EtcdMember } from '../member.ts';
 import { toEtcdItem } from '../store/effects.ts';

@@ -1,8 +1,8 @@
 // Summarizes a database or backup of etcd, so that it can be compared with the log and with other files.
 
+import { type BinaryKey, toKeyBytes } from '../../../inspect/model/binary-key.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
-import { type BinaryKey, toKeyBytes } from '../format/request.ts';
 import type { EtcdDatabase, KeyRecord } from './records.ts';
 
 /** A change, reduced to what identifies the entry that made it. */

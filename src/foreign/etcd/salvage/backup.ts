@@ -1,10 +1,10 @@
 // Lays out the salvaged keys and settings as the buckets of an etcd backup.
 
+import { toKeyBytes } from '../../../inspect/model/binary-key.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
 import { type BoltPair, sortPairs } from '../../containers/bbolt-writer.ts';
 import { encodeProtoMessage } from '../../containers/replace-fields.ts';
 import { KeyValue, StoredLease } from '../format/messages.ts';
-import { toKeyBytes } from '../format/request.ts';
 import type { RecordCopy } from './evidence.ts';
 import { encodePosition, getRevision, toPosition } from './positions.ts';
 import type { BucketName } from './roots.ts';

@@ -5,9 +5,9 @@
 // record that one leaf spans but lacks has been compacted away.
 // What a freed leaf cannot show is whether its keys were deleted later.
 
+import type { BinaryKey } from '../../../inspect/model/binary-key.ts';
 import { findFirstPosition } from '../../../lib/binary-search.ts';
 import { compareBigInts } from '../../../lib/math.ts';
-import type { BinaryKey } from '../format/request.ts';
 import { findGaps, getRevision, hasGap, type Position, type Span, toPosition } from './positions.ts';
 
 /** Consecutive records: a leaf page, the part of one between damaged records, or all that a replay has made. */

@@ -1,10 +1,11 @@
 // Makes the records of lost revisions again: it replays the log from a revision at which all keys are certain, and
 // checks each change against the records that have survived.
 
+import type { BinaryKey } from '../../../inspect/model/binary-key.ts';
 import type { LogEntry } from '../../../inspect/model/foreign-entry.ts';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
-import { type BinaryKey, decodeEtcdRequest } from '../format/request.ts';
+import { decodeEtcdRequest } from '../format/request.ts';
 import type { Anchor, LogRun } from '../history/log-run.ts';
 import { KeyStore, type StoreChange } from '../store/key-store.ts';
 import type { EtcdReplay } from '../store/replay.ts';

@@ -1,5 +1,6 @@
 // Collects the records in the leaves of a damaged database, and tells intact ones from those that were overwritten.
 
+import type { BinaryKey } from '../../../inspect/model/binary-key.ts';
 import { EMPTY_BYTES, startsWith } from '../../../lib/bytes.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
 import { type BoltItem, PAGE_HEADER_BYTES } from '../../containers/bbolt-pages.ts';
@@ -7,7 +8,7 @@ import type { FoundPage } from '../../containers/bbolt-scan.ts';
 import { isDamagedObject } from '../../kubernetes/check-object.ts';
 import { PROTOBUF_PREFIX } from '../../kubernetes/decode-object.ts';
 import { RootFinder } from '../../kubernetes/key-roots.ts';
-import { type BinaryKey, EMPTY_KEY } from '../format/request.ts';
+import { EMPTY_KEY } from '../format/request.ts';
 import { decodeKeyVersion, REVISION_KEY_BYTES } from '../format/revisions.ts';
 import { decodeRecord, type KeyRecord } from '../history/records.ts';
 import type { RecordCopy, SourceFile, Stretch } from './evidence.ts';

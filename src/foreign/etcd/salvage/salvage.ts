@@ -3,6 +3,7 @@
 import { open } from 'node:fs/promises';
 import { runFileParser } from '../../../inspect/log/foreign/server-files.ts';
 import type { OnProgress } from '../../../inspect/log/progress.ts';
+import { toKeyBytes } from '../../../inspect/model/binary-key.ts';
 import { tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../../lib/errors.ts';
 import { createWriteError } from '../../../lib/fs-errors.ts';
@@ -13,7 +14,6 @@ import { type BoltPair, encodeBoltFile } from '../../containers/bbolt-writer.ts'
 import { readSha256 } from '../../containers/sha256.ts';
 import { isDamagedObject } from '../../kubernetes/check-object.ts';
 import { RootFinder } from '../../kubernetes/key-roots.ts';
-import { toKeyBytes } from '../format/request.ts';
 import { formatObjectName, parseObjectKey } from '../undelete/object-key.ts';
 import { encodeRecord, layOutBuckets, REPLACED_LEASE_TTL_SECONDS } from './backup.ts';
 import type { Doubt, KeyVerdict } from './evidence.ts';

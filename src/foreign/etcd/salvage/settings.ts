@@ -1,6 +1,7 @@
 // Recovers what etcd stores beside the keys: users, roles, leases and alarms. It takes them from the newest root in
 // which they are intact, and applies the later entries of the log.
 
+import { toKeyBytes } from '../../../inspect/model/binary-key.ts';
 import { decodeUtf8, EMPTY_BYTES, encodeUtf8 } from '../../../lib/bytes.ts';
 import type { BoltPair } from '../../containers/bbolt-writer.ts';
 import { ProtoMessage } from '../../containers/protobuf.ts';
@@ -15,7 +16,7 @@ import {
   UserAddRequest,
   UserOptions,
 } from '../format/messages.ts';
-import { changesUsers, toKeyBytes } from '../format/request.ts';
+import { changesUsers } from '../format/request.ts';
 import type { LogRun, SettingChange } from '../history/log-run.ts';
 import type { KeyStore } from '../store/key-store.ts';
 import { ACCESS_BY_PERMISSION_TYPE, type AuthStore } from '../store/permissions.ts';

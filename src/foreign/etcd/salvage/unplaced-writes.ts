@@ -1,11 +1,12 @@
 // Uses entries that cannot be replayed exactly. Their revisions are unknown, and a transaction among them may have
 // failed. So they never make a key certain. Only a request that cannot have failed replaces or deletes a stored value.
 
+import type { BinaryKey } from '../../../inspect/model/binary-key.ts';
 import type { LogEntry } from '../../../inspect/model/foreign-entry.ts';
 import { findFirstPosition } from '../../../lib/binary-search.ts';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
-import { type BinaryKey, decodeEtcdRequest, type EtcdRequest, listSteps } from '../format/request.ts';
+import { decodeEtcdRequest, type EtcdRequest, listSteps } from '../format/request.ts';
 import type { Anchor } from '../history/log-run.ts';
 import { KeyStore, type StoreChange, UNKNOWN_VALUE } from '../store/key-store.ts';
 import { PartialKeyStore } from '../store/partial-store.ts';

@@ -1,3 +1,4 @@
+import { type BinaryKey, toBinaryKey, toKeyBytes } from '../../../inspect/model/binary-key.ts';
 import type { ForeignMember, LogEntry, ValueMask } from '../../../inspect/model/foreign-entry.ts';
 import {
   type ForeignChange,
@@ -9,16 +10,17 @@ import {
   UNKNOWN_CHANGE_TEXT,
 } from '../../../inspect/model/foreign-replay.ts';
 import type { KeyStateItem } from '../../../inspect/model/key-state.ts';
+import { UNDECODABLE_MARK } from '../../../inspect/model/key-state.ts';
 import type { KubernetesWrite } from '../../../inspect/model/kubernetes-write.ts';
 import { areBytesEqual, decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
-import { checkDecodability, isUndecodable, UNDECODABLE_MARK } from '../../kubernetes/decodability.ts';
+import { checkDecodability, isUndecodable } from '../../kubernetes/decodability.ts';
 import { describeObjectDiff, summarizeKubernetesValue } from '../../kubernetes/describe-object.ts';
 import { decodeObjectMetadata, findWritingManager, nameProgram } from '../../kubernetes/find-writer.ts';
 import { findResourcePrefix } from '../../kubernetes/key-roots.ts';
 import { maskKubernetesObject } from '../../kubernetes/mask-object.ts';
 import { formatEtcdId } from '../format/describe-entry.ts';
-import { type BinaryKey, decodeEtcdRequest, toBinaryKey, toKeyBytes } from '../format/request.ts';
+import { decodeEtcdRequest } from '../format/request.ts';
 import { EtcdClock, RequestOrigins } from '../format/request-id.ts';
 import { isEtcdSecret } from '../format/secrets.ts';
 import type { GuidedReplay } from '../history/guided-replay.ts';

@@ -1,8 +1,9 @@
+import type { BinaryKey } from '../../../inspect/model/binary-key.ts';
 import { copyOrFingerprint } from '../../../inspect/model/foreign-replay.ts';
 import { compareBytes } from '../../../lib/bytes.ts';
 import { compareBigInts } from '../../../lib/math.ts';
 import { SortedKeys } from '../../../lib/sorted-keys.ts';
-import { type BinaryKey, type Compare, EMPTY_KEY, isKeyInRange, type KeyRange } from '../format/request.ts';
+import { type Compare, EMPTY_KEY, isKeyInRange, type KeyRange } from '../format/request.ts';
 import { type StoredKey, ValueCache } from './value-cache.ts';
 
 export type { StoredKey };

@@ -1,4 +1,5 @@
-import { type BinaryKey, type Compare, EMPTY_KEY, isKeyInRange, type KeyRange } from '../format/request.ts';
+import type { BinaryKey } from '../../../inspect/model/binary-key.ts';
+import { type Compare, EMPTY_KEY, isKeyInRange, type KeyRange } from '../format/request.ts';
 import { type Certainty, KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
 
 /** A placeholder for a key whose value and revisions are unknown. */

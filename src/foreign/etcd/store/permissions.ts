@@ -1,3 +1,4 @@
+import { type BinaryKey, toBinaryKey } from '../../../inspect/model/binary-key.ts';
 import { ProtoMessage } from '../../containers/protobuf.ts';
 import {
   AuthPermission,
@@ -10,14 +11,12 @@ import {
   UserRoleRequest,
 } from '../format/messages.ts';
 import {
-  type BinaryKey,
   EMPTY_KEY,
   isKeyInRange,
   type KeyRange,
   OPEN_END,
   type Operation,
   type RequestHeader,
-  toBinaryKey,
 } from '../format/request.ts';
 import { decodeUint64BE } from '../format/revisions.ts';
 import type { KeyStore } from './key-store.ts';

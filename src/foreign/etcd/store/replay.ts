@@ -1,3 +1,4 @@
+import type { BinaryKey } from '../../../inspect/model/binary-key.ts';
 import { ProtoMessage } from '../../containers/protobuf.ts';
 import {
   AlarmRequest,
@@ -6,15 +7,7 @@ import {
   LeaseRevokeRequest,
   RaftRequest,
 } from '../format/messages.ts';
-import type {
-  BinaryKey,
-  EtcdRequest,
-  Operation,
-  OtherRequest,
-  Put,
-  RequestHeader,
-  Transaction,
-} from '../format/request.ts';
+import type { EtcdRequest, Operation, OtherRequest, Put, RequestHeader, Transaction } from '../format/request.ts';
 import { type Certainty, type KeyStore, type StoreChange, UNKNOWN_VALUE } from './key-store.ts';
 import type { AuthStore } from './permissions.ts';
 

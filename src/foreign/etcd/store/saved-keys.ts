@@ -1,9 +1,9 @@
+import { type BinaryKey, toBinaryKey, toKeyBytes } from '../../../inspect/model/binary-key.ts';
 import type { RereadValue, SavedReplay } from '../../../inspect/model/foreign-replay.ts';
 import type { StateFileRequest } from '../../../inspect/model/log-format.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
 import { describeDatabaseDamage, scanEtcdDatabase } from '../format/database.ts';
-import { type BinaryKey, toBinaryKey, toKeyBytes } from '../format/request.ts';
 import { GuidedReplay, PastKeyStore } from '../history/guided-replay.ts';
 import type { EtcdDatabase } from '../history/records.ts';
 import { EtcdEffectReplay } from './effects.ts';

@@ -3,6 +3,7 @@
 
 import { runFileParser } from '../../../inspect/log/foreign/server-files.ts';
 import type { ReplayReadOptions, ReplaySource } from '../../../inspect/log/replay/log-replay.ts';
+import type { BinaryKey } from '../../../inspect/model/binary-key.ts';
 import { hashKey } from '../../../inspect/model/key-table.ts';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import type { ReadSteps } from '../../../logfmt/window.ts';
@@ -12,7 +13,6 @@ import { findKubernetesWriteTimeMs } from '../../kubernetes/describe-object.ts';
 import { isTerminatingObject } from '../../kubernetes/find-writer.ts';
 import { findResourcePrefix, RootFinder } from '../../kubernetes/key-roots.ts';
 import { createUnreadableFileError } from '../database-file.ts';
-import type { BinaryKey } from '../format/request.ts';
 import type { EtcdDatabase, KeyRecord } from '../history/records.ts';
 import { decodeRecordAt, describeCompleteness } from '../history/revision-log.ts';
 import type { EtcdMember } from '../member.ts';

@@ -1,17 +1,16 @@
 // A delete request names a range, not its keys. Without the state before it, the log shows only that it was sent.
 
+import { type BinaryKey, toBinaryKey } from '../../../inspect/model/binary-key.ts';
 import type { ForeignChange } from '../../../inspect/model/foreign-replay.ts';
 import { encodeUtf8 } from '../../../lib/bytes.ts';
 import { findRoot } from '../../kubernetes/key-roots.ts';
 import {
-  type BinaryKey,
   decodeEtcdRequest,
   EMPTY_KEY,
   isKeyInRange,
   type KeyRange,
   OPEN_END,
   type Operation,
-  toBinaryKey,
 } from '../format/request.ts';
 import { decodeKeyText } from '../store/effects.ts';
 import {

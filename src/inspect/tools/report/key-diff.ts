@@ -1,14 +1,13 @@
 // Compares two states key by key. A first pass keeps one hash for each key, and a second reads only those that differ.
 
-import { toBinaryKey } from '../../../foreign/etcd/format/request.ts';
-import { UNDECODABLE_MARK } from '../../../foreign/kubernetes/decodability.ts';
 import { describeObjectDiff } from '../../../foreign/kubernetes/describe-object.ts';
 import { areBytesEqual, toBytes } from '../../../lib/bytes.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import type { SecretMasker } from '../../log/entry/secrets.ts';
+import { toBinaryKey } from '../../model/binary-key.ts';
 import { formatStoredValue } from '../../model/foreign-replay.ts';
 import type { KeySource } from '../../model/history.ts';
-import { checkItem, type KeyStateItem } from '../../model/key-state.ts';
+import { checkItem, type KeyStateItem, UNDECODABLE_MARK } from '../../model/key-state.ts';
 import { KeyTable } from '../../model/key-table.ts';
 
 export interface KeyDifference {

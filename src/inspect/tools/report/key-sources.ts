@@ -1,8 +1,8 @@
-import { type BinaryKey, toBinaryKey } from '../../../foreign/etcd/format/request.ts';
 import { hashStoredKey, toComparedItem } from '../../../foreign/etcd/history/stored-keys.ts';
 import type { EtcdItem } from '../../../foreign/etcd/store/effects.ts';
 import { encodeUtf8, toBytes } from '../../../lib/bytes.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
+import { type BinaryKey, toBinaryKey } from '../../model/binary-key.ts';
 import { qualifyKey } from '../../model/foreign-entry.ts';
 import type { KeySource } from '../../model/history.ts';
 import type { KeyState, KeyStateItem } from '../../model/key-state.ts';

@@ -7,10 +7,10 @@ import {
   TxnCompare,
   TxnRequest,
 } from '../../../../src/foreign/etcd/format/messages.ts';
-import type { BinaryKey } from '../../../../src/foreign/etcd/format/request.ts';
 import type { KeyVerdict } from '../../../../src/foreign/etcd/salvage/evidence.ts';
 import { toPosition } from '../../../../src/foreign/etcd/salvage/positions.ts';
 import { UnplacedWrites } from '../../../../src/foreign/etcd/salvage/unplaced-writes.ts';
+import type { BinaryKey } from '../../../../src/inspect/model/binary-key.ts';
 import type { LogEntry } from '../../../../src/inspect/model/foreign-entry.ts';
 import { crc32 } from '../../../../src/logfmt/crc.ts';
 

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { EMPTY_KEY, toBinaryKey } from '../../../../src/foreign/etcd/format/request.ts';
+import { EMPTY_KEY } from '../../../../src/foreign/etcd/format/request.ts';
 import { EtcdEffectReplay } from '../../../../src/foreign/etcd/store/effects.ts';
 import { PartialKeyStore } from '../../../../src/foreign/etcd/store/partial-store.ts';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
+import { toBinaryKey } from '../../../../src/inspect/model/binary-key.ts';
 import type { LogEntry } from '../../../../src/inspect/model/foreign-entry.ts';
 import type { ForeignChange, ForeignEffect } from '../../../../src/inspect/model/foreign-replay.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';

@@ -6,13 +6,13 @@ import {
   EMPTY_KEY,
   type Operation,
   type OtherRequest,
-  toBinaryKey,
 } from '../../../../src/foreign/etcd/format/request.ts';
 import { KeyStore } from '../../../../src/foreign/etcd/store/key-store.ts';
 import { PartialKeyStore } from '../../../../src/foreign/etcd/store/partial-store.ts';
 import { AuthStore } from '../../../../src/foreign/etcd/store/permissions.ts';
 import { EtcdReplay } from '../../../../src/foreign/etcd/store/replay.ts';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
+import { toBinaryKey } from '../../../../src/inspect/model/binary-key.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 
 const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');

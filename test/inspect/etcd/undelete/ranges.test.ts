@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import type { BinaryKey } from '../../../../src/foreign/etcd/format/request.ts';
 import { mayOverlap } from '../../../../src/foreign/etcd/undelete/ranges.ts';
+import type { BinaryKey } from '../../../../src/inspect/model/binary-key.ts';
 
 it.each([
   ['example.com/', 'widget/w widgets widgets.example.com/w crd/widgets.example.com ns/a', 'widgets.other.com/w'],
