@@ -1,21 +1,14 @@
 // The errors of `raft log blame` that suggest what the user may have meant.
 
-import { readDeletions } from '../../foreign/etcd/undelete/deletions.ts';
-import { hasKubectlName, isContainerKey, parseObjectKey } from '../../foreign/etcd/undelete/object-key.ts';
-import { RootFinder } from '../../foreign/kubernetes/key-roots.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import type { SelectionRequest } from '../../inspect/log/entry/selection.ts';
-import { type LogLocation, openHistory } from '../../inspect/log/locate.ts';
-import { readStateAt } from '../../inspect/log/replay/read-state.ts';
+import type { LogLocation } from '../../inspect/log/locate.ts';
 import { throwIfNotALog } from '../../inspect/open/require-log.ts';
 import { type BlameTarget, toFolderPrefix } from '../../inspect/tools/history/blame.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { pluralize } from '../../lib/text/pluralize.ts';
 import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
 import { findEtcdDatabase, findLog } from './find-log.ts';
 import type { WalDirFlag } from './wal-dir-flag.ts';
-
-const SUGGESTED_KEYS_MAX = 5;
 
 interface BlameFlags extends WalDirFlag {
   readonly dir?: string | undefined;
@@ -71,42 +64,11 @@ export async function createNoChangeError(
   flags: BlameFlags,
 ): Promise<RaftError> {
   const log = listSources(logName, flags);
-  const source = createLogSource(location);
-  const finder = new RootFinder();
-  const needsValue = (each: string, value?: Uint8Array) => {
-    if (value !== undefined) finder.observe(each, value);
-    return false;
-  };
-  // A compaction of etcd keeps the last value of each key. If the state is unknown, the general message is still true.
-  const state = openHistory(location) ? await readStateAt(location, { needsValue }).catch(() => {}) : undefined;
-  let isKubernetes = false;
-  for (const item of state?.items ?? []) {
-    isKubernetes ||= parseObjectKey(item.key, finder.roots) !== undefined;
-    if (item.key !== key) continue;
-    const message = `"${key}" exists, and was last written at revision ${item.revision}. etcd has compacted its history.`;
-    const suggestion = suggest('log state', [...log, { value: key, secrets: true }]);
-    return new RaftError('answered-no', message, { suggestions: [suggestion] });
-  }
   const [{ format }] = location.segments;
-  // The keys of Kubernetes begin with a slash, so any other text may be the name of an object.
-  const suggestions =
-    isKubernetes && !key.startsWith('/')
-      ? await suggestObjectKeys(location, log, key).catch(() => [])
-      : (format?.suggestKeyLookup?.((await source.identifyOrigin()).program, logName) ?? []);
-  return new RaftError('answered-no', `No entry of ${location.path} changed the key "${key}".`, { suggestions });
-}
-
-/** Suggests the existing and deleted Kubernetes objects that have a name such as `deployment/api`, or just `api`. */
-async function suggestObjectKeys(location: LogLocation, log: SuggestedArgs, name: string): Promise<readonly string[]> {
-  const { existing, deletions, roots } = await readDeletions(createLogSource(location), isContainerKey);
-  const keys = [...new Set([...existing.keys(), ...deletions.map(({ key }) => key)])].filter((key) => {
-    const object = parseObjectKey(key, roots);
-    return object !== undefined && (name.includes('/') ? hasKubectlName(object, name) : object.name === name);
-  });
-  const omittedCount = keys.length - SUGGESTED_KEYS_MAX;
-  const more =
-    omittedCount > 0 ? [`${pluralize(omittedCount, 'more object has', 'more objects have')} that name.`] : [];
-  return [...keys.slice(0, SUGGESTED_KEYS_MAX).map((key) => suggest('log blame', [key, ...log])), ...more];
+  const suggestions = format?.suggestKeyLookup?.((await createLogSource(location).identifyOrigin()).program, logName);
+  const message = `No entry of ${location.path} changed the key "${key}".`;
+  const error = new RaftError('answered-no', message, { suggestions: suggestions ?? [] });
+  return (await format?.explainUnchangedKey?.(error, key, location, log)) ?? error;
 }
 
 /** The arguments that name a log. They include the backups, because a suggested key may exist only in them. */

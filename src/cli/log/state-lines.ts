@@ -1,7 +1,5 @@
 // Formats the output of `raft log state`.
 
-import { formatEtcdId } from '../../foreign/etcd/format/describe-entry.ts';
-import type { EtcdItem } from '../../foreign/etcd/store/effects.ts';
 import { formatCommandPreview } from '../../inspect/log/entry/preview.ts';
 import { isMaskedValue } from '../../inspect/log/entry/secrets.ts';
 import { toKeyBytes } from '../../inspect/model/binary-key.ts';
@@ -27,9 +25,9 @@ export function renderObjects(objects: readonly StateObject[]): string {
   return lines.length === 0 ? '' : `\n${lines.join('')}`;
 }
 
-/** Returns the bytes of a key of etcd that is not UTF-8, and so is not identified by its text. */
-function findBinaryKey({ key, etcd }: EtcdItem): Uint8Array | undefined {
-  return etcd !== undefined && key.includes('\uFFFD') ? toKeyBytes(etcd.key) : undefined;
+/** Returns the bytes of a key that is not UTF-8, and so is not identified by its text. */
+function findBinaryKey({ key, record }: KeyStateItem): Uint8Array | undefined {
+  return record !== undefined && key.includes('\uFFFD') ? toKeyBytes(record.key) : undefined;
 }
 
 export function toJsonItem(item: KeyStateItem, value: Uint8Array) {
@@ -50,9 +48,8 @@ export function toJsonItem(item: KeyStateItem, value: Uint8Array) {
 }
 
 /** Adds what `raft kv import` needs to know. `value` is the item's value after masking. */
-export function toStateJsonItem(item: EtcdItem, value: Uint8Array) {
-  const etcdLease = item.etcd?.stored.lease;
-  const lease = etcdLease ? formatEtcdId(etcdLease) : item.lease;
+export function toStateJsonItem(item: KeyStateItem, value: Uint8Array) {
+  const lease = item.record?.lease ?? item.lease;
   return { type: 'item', ...toJsonItem(item, value), lease, expiresAtMs: item.expiresAtMs, ttlMs: item.ttlMs };
 }
 

@@ -1,18 +1,31 @@
 // What the inspector shows and copies to recover data from etcd: objects as YAML, and the command that undoes a delete.
 
-import type { RequestedChange } from '../../inspect/model/foreign-entry.ts';
+import { isLeaseTraffic } from './format/lease-traffic.ts';
+import type { KeyDeletion, KeyView } from '../../inspect/model/log-format.ts';
 import { UNDECODABLE_MARK } from '../../inspect/model/key-state.ts';
-import type { KeyChangeContext } from '../../inspect/tools/history/key-history-loader.ts';
 import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
 import { isUndecodable } from '../kubernetes/decodability.ts';
 import { formatKubernetesValue } from '../kubernetes/describe-object.ts';
-import { USUAL_ROOTS } from '../kubernetes/key-roots.ts';
+import { findResourcePrefix, RootFinder, USUAL_ROOTS } from '../kubernetes/key-roots.ts';
 import { formatYamlDocument, quoteYamlString, toKubectlObject } from '../kubernetes/to-yaml.ts';
 import { isContainer, isTransientKey, parseObjectKey } from './undelete/object-key.ts';
 import { formatResource } from './undelete/stored-object.ts';
 
+export function createKeyView(): KeyView {
+  const finder = new RootFinder();
+  return {
+    formatValue: formatObject,
+    isLeaseTraffic,
+    observe(key, value) {
+      finder.observe(key, value);
+      return findResourcePrefix(key, finder.roots) !== undefined;
+    },
+    suggestUndelete: (deletion, logArguments) => formatUndeleteCommand(deletion, finder.roots, logArguments),
+  };
+}
+
 /** Formats a value as `kubectl get -o yaml` does, or an unknown kind field by field. Undefined if it is no object. */
-export function formatObject(value: Uint8Array, key?: string): string | undefined {
+function formatObject(value: Uint8Array, key?: string): string | undefined {
   if (isUndecodable(value, key)) return `# ${UNDECODABLE_MARK}.\n`;
   const result = toKubectlObject(value);
   if (result.object === undefined) return formatKubernetesValue(value);
@@ -21,13 +34,9 @@ export function formatObject(value: Uint8Array, key?: string): string | undefine
   return comments.join('') + formatYamlDocument({ ...result.object, metadata });
 }
 
-export function formatWrittenValue({ key, bytes, value }: RequestedChange): string {
-  return (bytes && formatObject(bytes, key)) ?? value;
-}
-
 /** Returns undefined if `raft log undelete` would not write the deleted key. */
 export function formatUndeleteCommand(
-  { key, change, next }: KeyChangeContext,
+  { key, change, next }: KeyDeletion,
   roots: readonly string[],
   logArguments: SuggestedArgs,
 ): string | undefined {

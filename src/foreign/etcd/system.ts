@@ -73,6 +73,8 @@ export const ETCD_LOG_FORMAT: ForeignFormat = {
   },
   maskSecrets: maskEtcdSecrets,
   createWritesExtractor: createEtcdWritesExtractor,
+  explainUnchangedKey: async (...request) => (await import('./unchanged-key.ts')).explainUnchangedKey(...request),
+  openKeyView: async () => (await import('./etcd-text.ts')).createKeyView(),
   createReplay: EtcdEffectReplay.create,
   database: { path: ETCD_DATABASE_PATH, format: ETCD_DATABASE_FORMAT },
   openHistory: (location) => openEtcdHistory(location, ETCD_LOG_FORMAT),

@@ -1,3 +1,4 @@
+import type { BinaryKey } from './binary-key.ts';
 import { decodeUtf8, toBytes } from '../../lib/bytes.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
 import type { NamespacedKey, ValueMask } from './foreign-entry.ts';
@@ -42,6 +43,17 @@ export interface KeyStateItem extends NamespacedKey {
   readonly checkDecodability?: (value: Uint8Array, key: string) => Decodability;
   /** Further metadata that a foreign system shows for the key. */
   readonly properties?: Readonly<Record<string, string>>;
+  readonly record?: StoredRecord;
+}
+
+/** A key as its system stores it, if that is more than the item shows. */
+export interface StoredRecord {
+  readonly key: BinaryKey;
+  /** The ID of the key's lease, as the system's tools print it. */
+  readonly lease: string | undefined;
+  /** Hashes all that `toComparedItem` shows. */
+  hash(): number;
+  toComparedItem(): KeyStateItem;
 }
 
 export type Decodability = 'decodable' | 'undecodable' | 'encrypted' | 'cbor' | 'unknown-kind' | 'not-an-object';

@@ -1,6 +1,8 @@
 // The interfaces through which the inspector reads and diagnoses foreign logs, which are the Raft logs of etcd,
 // Consul, Nomad and Vault. A "state" is a database or backup that holds the result of applying a log.
 
+import type { SuggestedArgs } from '../../lib/text/suggestion.ts';
+import type { RaftError } from '../../lib/errors.ts';
 import type { Problem } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ReadSteps } from '../../logfmt/window.ts';
@@ -260,6 +262,25 @@ export interface ServerNameSearch extends Pick<CheckedLog, 'readEntries'> {
   readonly signal: AbortSignal | undefined;
 }
 
+/** What the viewer shows of the keys of one log, beyond their text. */
+export interface KeyView {
+  /** Returns undefined if the value has no better form than its text. */
+  readonly formatValue: (value: Uint8Array, key?: string) => string | undefined;
+  /** Whether an entry only keeps a lease alive. */
+  readonly isLeaseTraffic: (entry: EntryContent) => boolean;
+  /** Learns from a listed write. Returns true if it shows that the values of this log name their writers. */
+  observe(key: string, value: Uint8Array): boolean;
+  /** Returns the command that restores a deleted key, if there is one. */
+  suggestUndelete(deletion: KeyDeletion, logArguments: SuggestedArgs): string | undefined;
+}
+
+export interface KeyDeletion {
+  readonly key: string;
+  readonly change: { readonly time: string | null } | undefined;
+  /** The key's next change, if it has one. */
+  readonly next: object | undefined;
+}
+
 /** A foreign log format: that of etcd, raft-boltdb or raft-wal. */
 export interface ForeignFormat {
   readonly system: 'etcd' | 'raft-boltdb' | 'raft-wal';
@@ -302,6 +323,10 @@ export interface ForeignFormat {
   loadServerNames?(search: ServerNameSearch): Promise<void>;
   /** Explains how to find a key, if the program's keys are not what its users type. */
   suggestKeyLookup?(program: string | undefined, log: string): readonly string[];
+  /** Returns a better error than `unchanged` for a key that no entry has changed, or else `unchanged` itself. */
+  explainUnchangedKey?(unchanged: RaftError, key: string, location: LogLocation, log: SuggestedArgs): Promise<RaftError>;
+  /** It is a promise, so that only the viewer loads this code. */
+  openKeyView?(): Promise<KeyView>;
   createReplay(options: ForeignReplayOptions): ForeignReplay;
   /** The database that accompanies the log. `path` is relative to the log directory. */
   readonly database: { readonly path: string; readonly format: StateFormat };

@@ -1,3 +1,4 @@
+import type { KeyView } from '../../../src/inspect/model/log-format.ts';
 import { parseTime } from '../../../src/cli/flags/time-flag.ts';
 import { readClipboardText } from '../../../src/cli/tui/inspector/clipboard-text.ts';
 import { EntryEffectLoader, findChangeJumpTarget } from '../../../src/cli/tui/inspector/history-loader.ts';
@@ -46,11 +47,13 @@ export class Inspected {
   readonly #location: LogLocation;
   readonly #name: string;
   readonly #filter: SelectionLabel | undefined;
+  readonly #keyView: KeyView | undefined;
   #content: ScreenContent = { rowContents: [], bytes: undefined };
   #hasNews: () => void = () => {};
   state: InspectorState;
 
-  private constructor(location: LogLocation, name: string, size: TerminalSize, chosen: Chosen | undefined) {
+  private constructor(location: LogLocation, name: string, size: TerminalSize, chosen: Chosen | undefined, keyView?: KeyView) {
+    this.#keyView = keyView;
     this.#indexer = createLogSource(location).createIndexer(chosen);
     this.#filter = chosen?.filter;
     this.#states = new KvStateLoader(this.#indexer, {
@@ -59,6 +62,7 @@ export class Inspected {
     });
     this.#stories = new EntryEffectLoader(this.#indexer, this.#indexer.rows, {
       areSecretsMasked: true,
+      keyView,
       logArguments: [name],
       onUpdate: () => this.#hasNews(),
     });
@@ -67,6 +71,7 @@ export class Inspected {
         this.#reduce(event);
         this.#hasNews();
       },
+      keyView,
       isPaused: () => false,
       onError: (error) => {
         throw error;
@@ -84,7 +89,8 @@ export class Inspected {
     name = 'node.log',
     chosen?: Chosen,
   ): Promise<Inspected> {
-    const inspected = new Inspected(typeof log === 'string' ? await locateLog(log) : log, name, size, chosen);
+    const location = typeof log === 'string' ? await locateLog(log) : log;
+    const inspected = new Inspected(location, name, size, chosen, await location.segments[0].format?.openKeyView?.());
     await inspected.update();
     return inspected;
   }
@@ -170,7 +176,7 @@ export class Inspected {
   async copy(key: 'y' | 'Y'): Promise<string | undefined> {
     await this.press(key);
     const { log, entryEffect } = this.#shown();
-    return (await readClipboardText(log.getRow(this.state.cursor), this.state, entryEffect))?.text;
+    return (await readClipboardText(log.getRow(this.state.cursor), this.state, entryEffect, this.#keyView))?.text;
   }
 
   get rowCount(): number {
@@ -191,6 +197,7 @@ export class Inspected {
       name: this.#name,
       selectionLabel: this.#filter,
       ...this.#content,
+      keyView: this.#keyView,
       kvState: this.#states.getKvState(inWhole),
       ...this.#stories.load(inWhole, this.#content.bytes, this.#content.rowContents),
     };

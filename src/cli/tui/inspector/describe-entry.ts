@@ -1,7 +1,7 @@
 // Renders the payload of a log entry for the inspector's detail pane. A `foreign` entry comes from a log of etcd,
 // Consul, Nomad or Vault. A `level` entry raises the cluster's feature level.
 
-import { formatWrittenValue } from '../../../foreign/etcd/etcd-text.ts';
+import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { type ChangeBounds, hasClockGoneBack, type TimedEntry } from '../../../inspect/log/entry/change-times.ts';
 import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
 import type { MemberHistory } from '../../../inspect/log/entry/members.ts';
@@ -30,7 +30,7 @@ const SHORT_VALUE_CHARACTERS_MAX = 40;
 
 const LABEL_COLUMNS = 10;
 
-export function describeEntry(index: bigint, entry: EntryContent, members: MemberHistory) {
+export function describeEntry(index: bigint, entry: EntryContent, members: MemberHistory, keyView?: KeyView) {
   const payload = decodeEntryPayload(entry);
   const caller = findEntryCaller(entry);
   return {
@@ -39,7 +39,7 @@ export function describeEntry(index: bigint, entry: EntryContent, members: Membe
     fields: renderEntryFields(payload, caller, members),
     rawFields: renderRawFields(payload),
     isBinary: isBinary(payload),
-    text: renderEntryText(payload),
+    text: renderEntryText(payload, keyView),
   };
 }
 
@@ -88,11 +88,11 @@ function renderRawFields(payload: AnyPayload): readonly Line[] {
 }
 
 /** Renders the value or the command of an entry, unless the headline shows it. JSON is pretty-printed. */
-function renderEntryText(payload: AnyPayload): readonly string[] {
+function renderEntryText(payload: AnyPayload, keyView?: KeyView): readonly string[] {
   // The text of a Nomad message is its type, and then its fields as JSON.
   if (payload.kind === 'foreign' && payload.nomad !== undefined)
     return renderValueLines(payload.nomad.formatMessage().replace(/^.*?: /, ''));
-  if (payload.kind === 'foreign') return renderValues(payload.changes);
+  if (payload.kind === 'foreign') return renderValues(payload.changes, keyView);
   if (!('command' in payload)) return [];
   const command = parseKvPayload(payload);
   if (command === null) return [decodeUtf8(payload.command)].filter(needsOwnLines).flatMap(renderValueLines);
@@ -112,9 +112,13 @@ function needsOwnLines(text: string): boolean {
   return text.length > SHORT_VALUE_CHARACTERS_MAX || text.includes('\n') || parseJsonObjectOrArray(text) !== undefined;
 }
 
-function renderValues(changes: readonly RequestedChange[]): readonly string[] {
+export function formatWrittenValue({ key, bytes, value }: RequestedChange, keyView?: KeyView): string {
+  return (bytes && keyView?.formatValue(bytes, key)) ?? value;
+}
+
+function renderValues(changes: readonly RequestedChange[], keyView?: KeyView): readonly string[] {
   return changes.flatMap((change) => {
-    const text = formatWrittenValue(change);
+    const text = formatWrittenValue(change, keyView);
     return needsOwnLines(text) ? [escapeControlCharacters(`${change.key}:`), ...renderValueLines(text)] : [];
   });
 }

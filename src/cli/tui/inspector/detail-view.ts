@@ -59,7 +59,7 @@ const FRAME_LEGEND: Line = [span('CRC ', 'crc'), span('TERM ', 'term'), span('IN
 export function renderDetailPane(
   state: InspectorState,
   log: RowLookup,
-  { bytes, entryEffect, name = 'LOG' }: Pick<InspectorData, 'bytes' | 'entryEffect'> & { readonly name?: string },
+  { bytes, entryEffect, keyView, name = 'LOG' }: Pick<InspectorData, 'bytes' | 'entryEffect' | 'keyView'> & { readonly name?: string },
   { rows, columns, canSplit = false }: TerminalSize & { readonly canSplit?: boolean },
 ): DetailPane {
   const blankPane = { lines: [], lineCount: 0, format: state.screenMetrics.detailFormat };
@@ -70,7 +70,7 @@ export function renderDetailPane(
   const { headerLines, format, body, isFrame, caller } =
     row.type === 'damage'
       ? buildDamageDetail(row, bytes, { name, log }, { rows, columns })
-      : buildEntryDetail(row, bytes, { entryEffect, log }, state, columns);
+      : buildEntryDetail(row, bytes, { entryEffect, log, keyView }, state, columns);
   // A long diff pushes the fields out of the pane, but not the title.
   const title = caller === undefined ? position : `${position}, by ${formatTextPreview(caller)}`;
   const length = row.type === 'damage' && bytes.bytes.length < row.length ? `first ${bytes.bytes.length} bytes, ` : '';
@@ -110,26 +110,29 @@ const LAST_APPLIED_PATTERN = /^ +(?:kubectl\.kubernetes\.io\/last-applied-config
 
 const SECRETS_MASKED_NOTE = 'Secrets are masked, so later offsets differ from the file. --secrets shows them.';
 
+type DetailData = Pick<InspectorData, 'entryEffect' | 'log' | 'keyView'>;
+
 /** The selected entry is cached, because a large one is slow to decode and each keystroke redraws the pane. */
 const entryContents = new WeakMap<RowBytes, ReturnType<typeof decodeEntryContent>>();
 
-function decodeEntryContent(rowBytes: RowBytes<IndexedEntry>, areSecretsMasked: boolean, members: MemberHistory) {
+function decodeEntryContent(rowBytes: RowBytes<IndexedEntry>, areSecretsMasked: boolean, { log, keyView }: DetailData) {
   const unmaskedEntry = decodeRowEntry(rowBytes);
   if (unmaskedEntry === undefined) return undefined;
   const entry = new SecretMasker(areSecretsMasked).maskEntry(unmaskedEntry, rowBytes.row.segment);
-  return { unmaskedEntry, entry, ...describeEntry(rowBytes.row.index, entry, members) };
+  return { unmaskedEntry, entry, ...describeEntry(rowBytes.row.index, entry, log.members, keyView) };
 }
 
 function buildEntryDetail(
   row: IndexedEntry,
   rowBytes: RowBytes,
-  { entryEffect, log }: Pick<InspectorData, 'entryEffect' | 'log'>,
+  data: DetailData,
   { chosenFormat, areSecretsMasked, pattern, indexName, pane }: InspectorState,
   columns: number,
 ): DetailContent {
   const { bytes } = rowBytes;
+  const { entryEffect, log } = data;
   const content =
-    entryContents.get(rowBytes) ?? decodeEntryContent({ ...rowBytes, row }, areSecretsMasked, log.members);
+    entryContents.get(rowBytes) ?? decodeEntryContent({ ...rowBytes, row }, areSecretsMasked, data);
   entryContents.set(rowBytes, content);
   if (content === undefined) {
     const headerLines = [line('This entry cannot be read: its bytes have changed on disk.', 'note')];

@@ -1,7 +1,6 @@
 // Loads the effect of the log inspector's selected entry: how it changed a key, and the key's previous and next change.
 
-import { formatObject, formatUndeleteCommand } from '../../../foreign/etcd/etcd-text.ts';
-import { findResourcePrefix, RootFinder } from '../../../foreign/kubernetes/key-roots.ts';
+import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { createLogSource } from '../../../inspect/log/create-source.ts';
 import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
 import { type AnyPayload, decodeEntryPayload, listTransactionChanges } from '../../../inspect/log/entry/payload.ts';
@@ -40,7 +39,7 @@ export interface EntryEffect {
   readonly mayBeRetry: boolean;
   /** The key's changes around this entry. The type is `reading` while they load. */
   readonly history: KeyHistoryResult;
-  /** These two are set only for a delete in etcd. */
+  /** These two are set only for a delete in a log with a `KeyView`. */
   readonly deletedValue?: string | undefined;
   readonly undeleteCommand?: string | undefined;
 }
@@ -57,6 +56,7 @@ interface EffectLoaderOptions extends KeyHistoryLoaderOptions {
   /** The arguments with which another command reads the same files. */
   readonly logArguments: SuggestedArgs;
   readonly live?: Pick<LiveLog, 'requestSnapshot'> | undefined;
+  readonly keyView?: KeyView | undefined;
 }
 
 const NO_KEY_EFFECT: EntryEffect = {
@@ -92,13 +92,12 @@ export class EntryEffectLoader {
   readonly #historyLoader: KeyHistoryLoader;
   readonly #logArguments: SuggestedArgs;
   readonly #live: EffectLoaderOptions['live'];
-  readonly #isEtcd: boolean;
-  readonly #rootFinder = new RootFinder();
+  readonly #keyView: KeyView | undefined;
   /** A large object is too slow to format on each redraw. */
   readonly #deletedValues = new WeakMap<KeyOperation, string | undefined>();
   readonly #indexer: Pick<Indexer, 'location'>;
   #snapshotIndex = 0n;
-  #isKubernetes = false;
+  #hasOrigins = false;
   #writes: EntryWrites | undefined;
 
   /** Drops the cached history from row `rowCount` on. Called when a node is about to overwrite those rows. */
@@ -114,13 +113,13 @@ export class EntryEffectLoader {
     const source = createLogSource(indexer.location);
     this.#logArguments = options.logArguments;
     this.#live = options.live;
-    this.#isEtcd = source.system === 'etcd';
+    this.#keyView = options.keyView;
     this.#historyLoader = new KeyHistoryLoader(
       { replay: (request) => createLogSource(indexer.location).replay(request) },
       {
         ...options,
         tracksOutcomes: source.system === 'raft',
-        formatValue: this.#isEtcd ? formatObject : undefined,
+        formatValue: options.keyView?.formatValue,
       },
     );
     log.truncateListeners.add(this.#onTruncate);
@@ -132,15 +131,12 @@ export class EntryEffectLoader {
     if (snapshotIndex !== this.#snapshotIndex) this.#historyLoader.close();
     this.#snapshotIndex = snapshotIndex;
     const entries = rowContents.flatMap((each) =>
-      this.#isEtcd && each.type === 'entry' && !each.row.isOverwritten ? each : [],
+      this.#keyView && each.type === 'entry' && !each.row.isOverwritten ? each : [],
     );
-    for (const { change } of entries) {
-      if (change?.bytes === undefined) continue;
-      this.#rootFinder.observe(change.key, change.bytes);
-      this.#isKubernetes ||= findResourcePrefix(change.key, this.#rootFinder.roots) !== undefined;
-    }
+    for (const { change } of entries)
+      if (change?.bytes !== undefined && this.#keyView?.observe(change.key, change.bytes)) this.#hasOrigins = true;
     const entryEffect = this.#getEffect(state, bytes);
-    if (!this.#isKubernetes) return { entryEffect, outcomes: this.#loadOutcomes(state, rowContents) };
+    if (!this.#hasOrigins) return { entryEffect, outcomes: this.#loadOutcomes(state, rowContents) };
     const targets = entries.map(({ row, change }) => ({ index: row.index, key: change?.key ?? '' }));
     // Without a selected key nothing reads the history. For the columns alone, that must not slow the indexing.
     const target =
@@ -169,7 +165,7 @@ export class EntryEffectLoader {
   /** Returns the effect of the selected entry; undefined if it is not needed, or until the row has been read. */
   #getEffect(state: InspectorState, bytes: RowBytes | undefined): EntryEffect | undefined {
     const { detailRows, detailColumns } = computeInspectorLayout(state);
-    const isShown = this.#isKubernetes || (detailRows > 0 && detailColumns > 0);
+    const isShown = this.#hasOrigins || (detailRows > 0 && detailColumns > 0);
     if (!isShown && !hasPendingKeyChangeJump(state)) return this.#stopLoading();
     const row = findRow(this.#log, state.cursor);
     if (row === undefined || bytes === undefined || !isSameRow(row, bytes.row)) return undefined;
@@ -206,10 +202,10 @@ export class EntryEffectLoader {
   }
 
   #describeDeletion(operation: KeyOperation, history: KeyHistoryResult): Partial<EntryEffect> {
-    if (!this.#isEtcd || history.type !== 'changes' || history.change?.op !== 'delete' || history.change.refusal)
+    if (!this.#keyView || history.type !== 'changes' || history.change?.op !== 'delete' || history.change.refusal)
       return {};
     if (!this.#deletedValues.has(operation)) this.#deletedValues.set(operation, history.change.before ?? undefined);
-    const undeleteCommand = formatUndeleteCommand(history, this.#rootFinder.roots, this.#logArguments);
+    const undeleteCommand = this.#keyView.suggestUndelete(history, this.#logArguments);
     return { deletedValue: this.#deletedValues.get(operation), undeleteCommand };
   }
 

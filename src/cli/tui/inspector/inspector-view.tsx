@@ -209,10 +209,10 @@ export function measureScreen(state: InspectorState, data: InspectorData): Scree
 }
 
 function listUnusedKeys({ indexName }: InspectorState, { log, origins }: InspectorData): readonly string[] {
-  const system = findRow(log, 0)?.segment.format?.system;
+  const format = findRow(log, 0)?.segment.format;
   return [
-    ...(system === undefined && origins === undefined ? [] : ['s']),
-    ...(system === 'etcd' ? [] : ['Y']),
+    ...(format === undefined && origins === undefined ? [] : ['s']),
+    ...(format?.openKeyView ? [] : ['Y']),
     ...(origins === undefined ? ['L'] : []),
     ...(indexName === 'index' ? [] : ['t T']),
   ];

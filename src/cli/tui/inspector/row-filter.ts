@@ -1,4 +1,4 @@
-import { isLeaseTraffic } from '../../../foreign/etcd/format/lease-traffic.ts';
+import type { KeyView } from '../../../inspect/model/log-format.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
 import { FilteredLog } from '../../../inspect/tools/browse/filtered-log.ts';
 import { RaftError } from '../../../lib/errors.ts';
@@ -12,6 +12,7 @@ export interface RowFilterOptions {
   /** Whether new matches must be held back, because a running search needs the row numbers to stay the same. */
   readonly isPaused: () => boolean;
   readonly onError: (error: unknown) => void;
+  readonly keyView?: KeyView | undefined;
 }
 
 interface ActiveFilter {
@@ -60,7 +61,7 @@ export class RowFilter {
         this.#allRows,
         pattern,
         unfilteredRow,
-        hidesLeases ? isLeaseTraffic : undefined,
+        hidesLeases ? this.#options.keyView?.isLeaseTraffic : undefined,
       );
       this.close();
       this.#activeFilter = { id, filteredRows, abortController: new AbortController(), isScanning: false };

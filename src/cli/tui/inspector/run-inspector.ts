@@ -1,6 +1,7 @@
 // Runs the full-screen log inspector. This file does the I/O (indexing, reading, searching, drawing) and turns the
 // results into events for the pure `reduceInspector`.
 
+import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { createLogSource } from '../../../inspect/log/create-source.ts';
 import type { SelectionLabel } from '../../../inspect/log/entry/selection.ts';
@@ -79,11 +80,12 @@ const FIRST_PROGRESS_DELAY_MS = 10;
 
 /** Shows a log on the full screen until the user quits. Needs a terminal, whose settings it always restores. */
 export async function runInspector(request: InspectRequest): Promise<InspectorExit> {
-  return new Inspector(request).run();
+  return new Inspector(request, await request.location.segments[0].format?.openKeyView?.()).run();
 }
 
 class Inspector {
   readonly #request: InspectRequest;
+  readonly #keyView: KeyView | undefined;
   #node: FollowedNode | undefined;
   readonly #indexer: Indexer;
   readonly #kvStateLoader: KvStateLoader;
@@ -109,8 +111,9 @@ class Inspector {
     onError: this.#screen.fail,
   });
 
-  constructor(request: InspectRequest) {
+  constructor(request: InspectRequest, keyView: KeyView | undefined) {
     this.#request = request;
+    this.#keyView = keyView;
     this.#indexer = createLogSource(request.location).createIndexer(request);
     this.#kvStateLoader = new KvStateLoader(this.#indexer, {
       logName: request.name,
@@ -123,11 +126,13 @@ class Inspector {
       areSecretsMasked,
       writerStatus,
       live: request.live,
+      keyView,
       logArguments: [request.name, request.sourceFlags ?? {}],
       onUpdate: () => this.#redraw(),
     });
     this.#filter = new RowFilter(this.#indexer.rows, {
       dispatch: (event) => this.#dispatch(event),
+      keyView,
       isPaused: () => this.#state.search !== undefined,
       onError: this.#screen.fail,
     });
@@ -241,6 +246,7 @@ class Inspector {
       name,
       node: this.#node,
       selectionLabel,
+      keyView: this.#keyView,
       kvState: this.#kvStateLoader.getKvState(unfilteredState),
       ...this.#effectLoader.load(unfilteredState, this.#screenContent.bytes, this.#screenContent.rowContents),
     };
@@ -277,7 +283,7 @@ class Inspector {
   #copySelectedRow(): void {
     const row = findRow(this.#filter.rows, this.#state.cursor);
     if (row === undefined) return;
-    readClipboardText(row, this.#state, this.#collectData().entryEffect).then(
+    readClipboardText(row, this.#state, this.#collectData().entryEffect, this.#keyView).then(
       (copied) => {
         if (copied !== undefined) copyToClipboard(copied.text);
         this.#dispatch({ type: 'message-shown', message: describeCopyResult(copied, this.#state.size.columns) });

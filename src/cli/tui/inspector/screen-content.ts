@@ -1,3 +1,4 @@
+import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { SecretMasker } from '../../../inspect/log/entry/secrets.ts';
 import type { SelectionLabel } from '../../../inspect/log/entry/selection.ts';
@@ -55,6 +56,7 @@ export interface InspectorData extends ScreenContent, ListData {
   readonly kvState: KvState | undefined;
   /** What the selected entry did to the key that it writes; undefined if that is not shown or not loaded yet. */
   readonly entryEffect: EntryEffect | undefined;
+  readonly keyView?: KeyView | undefined;
   /** The name of the log, for the title. */
   readonly name: string;
   readonly node?: FollowedNode | undefined;

@@ -1,16 +1,13 @@
 // Reads one side of a comparison of keys straight from etcd's database.
 
 import { readBytes } from '../../../inspect/log/log-file.ts';
-import { type BinaryKey, toKeyBytes } from '../../../inspect/model/binary-key.ts';
+import type { BinaryKey } from '../../../inspect/model/binary-key.ts';
 import type { KeySource, StoredRevisions } from '../../../inspect/model/history.ts';
 import type { KeyStateItem } from '../../../inspect/model/key-state.ts';
-import { decodeUtf8 } from '../../../lib/bytes.ts';
-import { crc32 } from '../../../logfmt/crc.ts';
 import { createUnreadableFileError, type DatabaseFile } from '../database-file.ts';
-import { formatEtcdId } from '../format/describe-entry.ts';
 import { REVISION_KEY_BYTES } from '../format/revisions.ts';
 import type { EtcdMember } from '../member.ts';
-import { toEtcdItem } from '../store/effects.ts';
+import { hashStoredKey, toComparedItem } from '../store/effects.ts';
 import type { StoredKey } from '../store/value-cache.ts';
 import { decodeRecord, type KeyRecord } from './records.ts';
 
@@ -64,17 +61,4 @@ function createDatabaseSource(file: DatabaseFile, firstRevision: number, revisio
       return loaders;
     },
   };
-}
-
-export function hashStoredKey({ value, createRevision, modRevision, version, lease }: StoredKey): number {
-  const numbers = [createRevision, modRevision, version, Number(lease % 0xfffffffbn)];
-  return 1 + numbers.reduce((hash, number) => (Math.imul(hash, 0x9e3779b1) + number) >>> 0, crc32(value));
-}
-
-export function toComparedItem(
-  key: BinaryKey,
-  { value, createRevision, modRevision, version, lease }: StoredKey,
-): KeyStateItem {
-  const properties = { createRevision: String(createRevision), version: String(version), lease: formatEtcdId(lease) };
-  return { ...toEtcdItem(decodeUtf8(toKeyBytes(key)), value, modRevision), properties };
 }

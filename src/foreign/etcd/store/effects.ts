@@ -1,3 +1,4 @@
+import { crc32 } from '../../../logfmt/crc.ts';
 import { type BinaryKey, toBinaryKey, toKeyBytes } from '../../../inspect/model/binary-key.ts';
 import type { ForeignMember, LogEntry, ValueMask } from '../../../inspect/model/foreign-entry.ts';
 import {
@@ -9,8 +10,7 @@ import {
   type RereadValue,
   UNKNOWN_CHANGE_TEXT,
 } from '../../../inspect/model/foreign-replay.ts';
-import type { KeyStateItem } from '../../../inspect/model/key-state.ts';
-import { UNDECODABLE_MARK } from '../../../inspect/model/key-state.ts';
+import { type KeyStateItem, type StoredRecord, UNDECODABLE_MARK } from '../../../inspect/model/key-state.ts';
 import type { KubernetesWrite } from '../../../inspect/model/kubernetes-write.ts';
 import { areBytesEqual, decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
@@ -28,11 +28,6 @@ import { KeyStore, type StoreChange, type StoredKey, UNKNOWN_VALUE } from './key
 import { PartialKeyStore } from './partial-store.ts';
 import { AuthStore } from './permissions.ts';
 import { EtcdReplay } from './replay.ts';
-
-/** An item with the exact key and all that etcd stores with it. */
-export interface EtcdItem extends KeyStateItem {
-  readonly etcd?: { readonly key: BinaryKey; readonly stored: StoredKey };
-}
 
 /** Replays an etcd log and describes the effect of each entry in the terms that etcd and Kubernetes operators use. */
 export class EtcdEffectReplay implements ForeignReplay {
@@ -94,31 +89,67 @@ export class EtcdEffectReplay implements ForeignReplay {
     };
   }
 
-  *listItems(): Generator<EtcdItem> {
+  *listItems(): Generator<KeyStateItem> {
     for (const key of this.#replay.keys.listKeysInRange(ALL_KEYS)) {
       const item = this.#replay.keys.get(key);
-      if (item !== undefined) yield new StoredItem({ key, stored: item });
+      if (item !== undefined) yield new StoredItem(new EtcdRecord(key, item));
     }
   }
 }
 
+/** The exact key, and all that etcd stores with it. */
+export class EtcdRecord implements StoredRecord {
+  readonly key: BinaryKey;
+  readonly stored: StoredKey;
+
+  constructor(key: BinaryKey, stored: StoredKey) {
+    this.key = key;
+    this.stored = stored;
+  }
+
+  get lease(): string | undefined {
+    return this.stored.lease ? formatEtcdId(this.stored.lease) : undefined;
+  }
+
+  hash(): number {
+    return hashStoredKey(this.stored);
+  }
+
+  toComparedItem(): KeyStateItem {
+    return toComparedItem(this.key, this.stored);
+  }
+}
+
+export function hashStoredKey({ value, createRevision, modRevision, version, lease }: StoredKey): number {
+  const numbers = [createRevision, modRevision, version, Number(lease % 0xfffffffbn)];
+  return 1 + numbers.reduce((hash, number) => (Math.imul(hash, 0x9e3779b1) + number) >>> 0, crc32(value));
+}
+
+export function toComparedItem(
+  key: BinaryKey,
+  { value, createRevision, modRevision, version, lease }: StoredKey,
+): KeyStateItem {
+  const properties = { createRevision: String(createRevision), version: String(version), lease: formatEtcdId(lease) };
+  return { ...toEtcdItem(decodeUtf8(toKeyBytes(key)), value, modRevision), properties };
+}
+
 /** Uses the value only on demand, because it may have to be read from a file. */
-class StoredItem implements EtcdItem {
+class StoredItem implements KeyStateItem {
   readonly key: string;
   readonly revision: number;
-  readonly etcd: NonNullable<EtcdItem['etcd']>;
+  readonly record: EtcdRecord;
   readonly describe = summarizeKubernetesValue;
   readonly maskParts = maskKubernetesObject;
   readonly checkDecodability = checkDecodability;
 
-  constructor(etcd: StoredItem['etcd']) {
-    this.key = decodeKeyText(etcd.key);
-    this.revision = etcd.stored.modRevision;
-    this.etcd = etcd;
+  constructor(record: EtcdRecord) {
+    this.key = decodeKeyText(record.key);
+    this.revision = record.stored.modRevision;
+    this.record = record;
   }
 
   get value(): Uint8Array {
-    return this.etcd.stored.value;
+    return this.record.stored.value;
   }
 
   get isSecret(): boolean {

@@ -2,6 +2,7 @@
 // replayed entries, because revisions that only a database has have no index. A container is a namespace or a
 // CustomResourceDefinition: deleting it deletes the objects in it.
 
+import type { KeyStateItem } from '../../../inspect/model/key-state.ts';
 import { LogTimes } from '../../../inspect/log/foreign/log-times.ts';
 import type { ReplayedEntry, ReplayReadOptions, ReplaySource } from '../../../inspect/log/replay/log-replay.ts';
 import type { LogEntry } from '../../../inspect/model/foreign-entry.ts';
@@ -10,7 +11,7 @@ import { areBytesEqual, toBytes } from '../../../lib/bytes.ts';
 import { decodeObjectMetadata, isTerminatingObject } from '../../kubernetes/find-writer.ts';
 import { findRoot, RootFinder } from '../../kubernetes/key-roots.ts';
 import { decodeEtcdRequest, EMPTY_KEY } from '../format/request.ts';
-import { decodeKeyText, type EtcdItem } from '../store/effects.ts';
+import { decodeKeyText, EtcdRecord } from '../store/effects.ts';
 import { type DatabaseEnd, type GuardedWrite, GuardedWrites } from './guarded-writes.ts';
 import { isContainer, isTransientKey, type ObjectKey, parseObjectKey } from './object-key.ts';
 import { containsRange, type DeletedRange, decodeUnknownRanges, type RequestedRange } from './ranges.ts';
@@ -95,7 +96,7 @@ interface HistoryStep extends Pick<ForeignEffect, 'revision' | 'time'> {
   readonly unknownRanges?: readonly RequestedRange[];
   readonly followsGap?: boolean | undefined;
   /** All keys before this step. */
-  readonly restored?: readonly EtcdItem[] | undefined;
+  readonly restored?: readonly KeyStateItem[] | undefined;
 }
 
 export type KeyChange = Pick<
@@ -236,15 +237,15 @@ export class DeletionTracker {
     return { deletions, existing: this.#versions, ranges: this.#ranges, unknownRanges, roots, times: this.#times };
   }
 
-  #loadState(items: readonly EtcdItem[]): void {
+  #loadState(items: readonly KeyStateItem[]): void {
     this.#position++;
     const keys = new Set(items.map(({ key }) => key));
     for (const [key, { uncertainSince = this.#position, isAssumed }] of this.#versions)
       if (!keys.has(key)) this.#remove(key, { earliest: uncertainSince, mayNeverHaveExisted: isAssumed });
-    for (const { key, value, revision, etcd } of items) {
+    for (const { key, value, revision, record } of items) {
       const deletion = this.#recentDeletions.get(key);
       // The key is older than its deletion, so etcd rejected that request.
-      if (deletion?.lastRevision && etcd && etcd.stored.createRevision <= deletion.lastRevision)
+      if (deletion?.lastRevision && record instanceof EtcdRecord && record.stored.createRevision <= deletion.lastRevision)
         this.#deletions.delete(deletion);
       const [version, bytes] = [this.#versions.get(key), toBytes(value)];
       const hasSameValue = version?.storedValue !== undefined && areBytesEqual(version.storedValue, bytes);

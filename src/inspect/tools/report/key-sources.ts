@@ -1,5 +1,3 @@
-import { hashStoredKey, toComparedItem } from '../../../foreign/etcd/history/stored-keys.ts';
-import type { EtcdItem } from '../../../foreign/etcd/store/effects.ts';
 import { encodeUtf8, toBytes } from '../../../lib/bytes.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
 import { type BinaryKey, toBinaryKey } from '../../model/binary-key.ts';
@@ -12,13 +10,10 @@ import { listMetadata } from './key-diff.ts';
 export function createReplaySource(
   readState: (needsValue: (key: string) => boolean, firstPass?: KeySource['position']) => Promise<KeyState>,
 ): KeySource {
-  const getKey = (item: EtcdItem) => item.etcd?.key ?? toBinaryKey(encodeUtf8(qualifyKey(item)));
-  const hashItem = (item: EtcdItem) =>
-    item.etcd
-      ? hashStoredKey(item.etcd.stored)
-      : 1 + crc32(toBytes(item.value)) + crc32(encodeUtf8(JSON.stringify(listMetadata(item))));
-  const createLoader = (item: EtcdItem) => async () =>
-    item.etcd ? toComparedItem(item.etcd.key, item.etcd.stored) : item;
+  const getKey = (item: KeyStateItem) => item.record?.key ?? toBinaryKey(encodeUtf8(qualifyKey(item)));
+  const hashItem = (item: KeyStateItem) =>
+    item.record?.hash() ?? 1 + crc32(toBytes(item.value)) + crc32(encodeUtf8(JSON.stringify(listMetadata(item))));
+  const createLoader = (item: KeyStateItem) => async () => item.record?.toComparedItem() ?? item;
   const source: KeySource = {
     position: {},
     async hashKeys(visit) {
