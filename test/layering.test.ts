@@ -13,12 +13,29 @@ const LINES_MAX = 600;
 const LAYERS = 'lib < net < logfmt < raft < machines < client < node < inspect < operate < testing < cli < commands';
 const FOLDERS = LAYERS.split(' < ');
 
-/** Rule 4. Folders of one layer do not import each other. */
-const INSPECT_LAYERS = [['model'], ['log'], ['etcd', 'hashicorp'], ['open'], ['tools']];
+/** Rules 4 and 10. Folders of one layer do not import each other. */
+const INNER_LAYERS: Readonly<Record<string, readonly (readonly string[])[]>> = {
+  inspect: [['model'], ['log'], ['open'], ['tools']],
+  foreign: [['containers'], ['kubernetes'], ['etcd', 'hashicorp'], ['open'], ['formats.ts', 'live.ts', 'commands.ts']],
+};
+
+/** Rule 10: the layer that each part of `foreign` extends, if it is not `inspect`. */
+const FOREIGN_PARTS: readonly (readonly [RegExp, string])[] = [
+  [/^foreign\/containers\//, 'logfmt'],
+  [/^foreign\/etcd\/live\//, 'operate'],
+  [/^foreign\/(etcd\/cli\/|live\.ts|commands\.ts)/, 'cli'],
+];
+
+/** Rule 10: the doors, and who may import them. */
+const FOREIGN_DOORS: Readonly<Record<string, RegExp>> = {
+  'foreign/formats.ts': /^inspect\/open\/foreign-files\.ts$/,
+  'foreign/live.ts': /^commands\/(status|top)\.ts$/,
+  'foreign/commands.ts': /^commands\/log\/(salvage|undelete)\.ts$/,
+};
 
 /** Rules 3 to 5, and 8: what a part must not reach, directly or through other files. */
 const OUT_OF_REACH: Readonly<Record<string, RegExp>> = {
-  'index.ts': /^(inspect|operate|testing|cli|commands)\//,
+  'index.ts': /^(inspect|operate|testing|cli|commands|foreign)\//,
   'inspect/': /^(net|client|node)\//,
   'raft/model/': /^(?!lib\/|raft\/model\/|node:)/,
   'raft/core/': /^(?!lib\/|raft\/(model|core)\/|node:)/,
@@ -29,7 +46,7 @@ const OUT_OF_REACH: Readonly<Record<string, RegExp>> = {
 
 /** Rule 6. */
 const PURE =
-  /^(lib(?!\/sys)|raft\/(model|core)|logfmt|inspect\/(model|etcd\/(format|store|kubernetes)|hashicorp(?!\/startup))|operate\/(health|advice)|testing\/check)\//;
+  /^(lib(?!\/sys)|raft\/(model|core)|logfmt|inspect\/model|foreign\/(containers|etcd\/(format|store)|kubernetes(?!\/audit-log)|hashicorp(?!\/startup))|operate\/(health|advice)|testing\/check)\//;
 const IMPURE_GLOBALS = new Set([
   'performance',
   'process',
@@ -47,7 +64,7 @@ const PURE_BUILT_INS: Readonly<Record<string, string>> = {
   'lib/bytes.ts': 'node:buffer',
   'lib/hash.ts': 'node:zlib',
   'logfmt/crc.ts': 'node:zlib',
-  'logfmt/sha256.ts': 'node:crypto',
+  'foreign/containers/sha256.ts': 'node:crypto',
 };
 
 /** Rule 7. */
@@ -55,7 +72,7 @@ const MAY_PRINT = /^(cli|commands)\//;
 
 /** Rule 9. The startup advice consists of commands for Linux servers. */
 const PLATFORM_FOLDER = 'lib/sys/platform/';
-const MAY_NAME_LINUX_PATHS = /^inspect\/\w+\/startup\//;
+const MAY_NAME_LINUX_PATHS = /^foreign\/\w+\/startup\//;
 
 /** The text of each source file, by path. */
 type Tree = ReadonlyMap<string, string>;
@@ -82,30 +99,39 @@ function listImports(path: string, text: string): string[] {
 
 function checkImports(path: string, imports: readonly string[]): string[] {
   if (path === 'index.ts') return [];
-  if (getLayer(path) < 0 || findInspectPlace(path)?.layer === -1) return [`${path} is outside the layers`];
+  if (getLayer(path) < 0 || findInnerPlace(path)?.layer === -1) return [`${path} is outside the layers`];
   const isUpward = (target: string) =>
     (getLayer(target) > getLayer(path) || target === 'index.ts') &&
     !(path.startsWith('logfmt/') && target.startsWith('raft/model/'));
   const isImpure = (target: string) =>
     target.startsWith('node:') ? PURE_BUILT_INS[path] !== target : target.startsWith('lib/sys/');
   return imports.flatMap((target) => {
-    if (isUpward(target) || isUpwardInInspect(path, target)) return `${path} imports ${target}, which is above it`;
+    if (isPastDoors(path, target)) return `${path} imports ${target}, and not through its door`;
+    if (isUpward(target) || isUpwardInside(path, target)) return `${path} imports ${target}, which is above it`;
     return PURE.test(path) && isImpure(target) ? `${path} must be pure, and imports ${target}` : [];
   });
 }
 
 function getLayer(path: string): number {
-  return FOLDERS.findIndex((folder) => path.startsWith(`${folder}/`));
+  const part = FOREIGN_PARTS.find(([pattern]) => pattern.test(path))?.[1] ?? 'inspect';
+  return FOLDERS.findIndex((folder) => (path.startsWith('foreign/') ? folder === part : path.startsWith(`${folder}/`)));
 }
 
-function findInspectPlace(path: string): { readonly folder: string; readonly layer: number } | undefined {
-  const [top, folder = ''] = path.split('/');
-  return top === 'inspect' ? { folder, layer: INSPECT_LAYERS.findIndex((each) => each.includes(folder)) } : undefined;
+function isPastDoors(path: string, target: string): boolean {
+  return target.startsWith('foreign/') && !path.startsWith('foreign/') && FOREIGN_DOORS[target]?.test(path) !== true;
 }
 
-function isUpwardInInspect(path: string, target: string): boolean {
-  const [from, to] = [path, target].map(findInspectPlace);
-  return from !== undefined && to !== undefined && from.folder !== to.folder && from.layer <= to.layer;
+function findInnerPlace(path: string) {
+  const [top = '', folder = ''] = path.split('/');
+  const layer = INNER_LAYERS[top]?.findIndex((folders) => folders.includes(folder));
+  return layer === undefined ? undefined : { top, folder, layer };
+}
+
+function isUpwardInside(path: string, target: string): boolean {
+  const [from, to] = [findInnerPlace(path), findInnerPlace(target)];
+  // A part that extends a higher layer may use all of the lower ones.
+  if (from === undefined || from.top !== to?.top || getLayer(path) > getLayer(target)) return false;
+  return from.folder !== to.folder && from.layer <= to.layer;
 }
 
 function checkReach(graph: Graph, part: string, forbidden: RegExp): string[] {
@@ -190,8 +216,13 @@ describe('the layering check', () => {
     ['an upward re-export', { 'logfmt/x.ts': "export { a } from '../raft/ports.ts';" }],
     ['an upward dynamic import', { 'node/x.ts': "export const a = () => import('../operate/y.ts');" }],
     ['an upward inline type import', { 'net/x.ts': "export type A = import('../client/y.ts').A;" }],
-    ['a log reader that knows a system', { 'inspect/log/x.ts': "import '../etcd/y.ts';" }],
-    ['a system that knows another', { 'inspect/etcd/x.ts': "import '../hashicorp/y.ts';" }],
+    ['a log reader that knows a tool', { 'inspect/log/x.ts': "import '../tools/y.ts';" }],
+    ['a log reader that knows a system', { 'inspect/log/x.ts': "import '../../foreign/etcd/y.ts';" }],
+    ['a type of another system', { 'cli/x.ts': "import type { A } from '../foreign/kubernetes/y.ts';" }],
+    ['a second user of a door', { 'cli/x.ts': "export const a = () => import('../foreign/formats.ts');" }],
+    ['a system that knows another', { 'foreign/etcd/x.ts': "import '../hashicorp/y.ts';" }],
+    ['a reader of files that polls', { 'foreign/etcd/x.ts': "import './live/y.ts';" }],
+    ['a container that knows the log tools', { 'foreign/containers/x.ts': "import '../../inspect/model/y.ts';" }],
     ['a file outside the layers', { 'utils/x.ts': 'export const a = 1;' }],
     ['an operation in the library', { 'index.ts': "export { a } from './operate/y.ts';" }],
     [

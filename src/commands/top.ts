@@ -8,7 +8,7 @@ import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canUseFullScreen } from '../cli/io/terminal.ts';
 import { createLocalNodeFiles } from '../cli/node/local-node-files.ts';
 import type { TopExit } from '../cli/tui/top/run-top.ts';
-import { etcdFlags, findAnyCluster } from '../foreign/etcd/cli/find-etcd.ts';
+import { etcdFlags, findAnyCluster } from '../foreign/live.ts';
 import { createUsageError } from '../lib/errors.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { holdFileWarnings } from '../operate/local/file-warnings.ts';

@@ -94,3 +94,11 @@ export class FileWindow {
 function toDataView(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
 }
+
+/** Runs a parser on a file that is in memory. */
+export function runOnBytes<T>(parser: ReadSteps<T>, bytes: Uint8Array): T {
+  let step = parser.next();
+  while (step.done !== true)
+    step = parser.next(bytes.subarray(step.value.position, step.value.position + step.value.length));
+  return step.value;
+}

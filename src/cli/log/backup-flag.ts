@@ -1,6 +1,7 @@
 import { access } from 'node:fs/promises';
 import * as Flags from '@oclif/core/flags';
 import { type LogLocation, openHistory } from '../../inspect/log/locate.ts';
+import { loadForeign } from '../../inspect/open/foreign-files.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
@@ -20,7 +21,7 @@ export const backupFlag = {
 export async function addBackups(location: LogLocation, names: readonly string[] = []): Promise<LogLocation> {
   if (names.length === 0) return location;
   if (openHistory(location) === undefined) throw createUsageError('--backup works only with etcd.');
-  const { detectStateFormat, throwIfUnrecognizable } = await import('../../foreign/open/state-file.ts');
+  const { detectStateFormat, throwIfUnrecognizable } = await loadForeign();
   const backups = [];
   for (const name of names) {
     const path = await getReadablePath(name);

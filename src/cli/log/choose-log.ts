@@ -2,7 +2,7 @@
 
 import { fstatSync } from 'node:fs';
 import { basename, sep } from 'node:path';
-import type { InstalledServer } from '../../foreign/open/installed-servers.ts';
+import { loadForeign } from '../../inspect/open/foreign-files.ts';
 import { locateAnyLog } from '../../inspect/open/locate-any.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { isPipe } from '../../lib/sys/platform/descriptors.ts';
@@ -17,7 +17,7 @@ interface LogRequest {
   readonly note: (text: string) => void;
   readonly codeIfMissing?: 'usage' | 'no-such-file';
   /** Set if the command reads the data of this program only. */
-  readonly program?: InstalledServer['program'] | 'raft';
+  readonly program?: 'raft' | 'etcd';
 }
 
 /** Returns `name`, or else the most up-to-date node of the cluster, or else the only server on this host. */
@@ -89,15 +89,9 @@ async function findInstalledLogs(request: LogRequest, root = '/'): Promise<reado
     suggestions: [`Name a log: ${suggest(command, [...args, 'LOG'])}`],
   });
   if (flags.dir !== undefined) throw failure;
-  const { describeServer, formatVerifyCommand, requireInstalledServers } = await import(
-    '../../foreign/open/require-servers.ts'
-  );
-  const canUse = (server: InstalledServer) => program === undefined || server.program === program;
-  const formatCommand = (server: InstalledServer) =>
-    canUse(server) ? suggest(command, [...args, server.dataDirectory]) : formatVerifyCommand(server);
-  const servers = requireInstalledServers({ isJson: flags.json === true, failure, canUse, formatCommand }, root);
-  for (const server of servers) note(`Found ${describeServer(server)}: ${formatCommand(server)}`);
-  return servers.map(({ dataDirectory }) => dataDirectory);
+  const formatCommand = (dataDirectory: string) => suggest(command, [...args, dataDirectory]);
+  const search = { isJson: flags.json === true, failure, program, formatCommand, note };
+  return await (await loadForeign()).findInstalledLogs(search, root);
 }
 
 /** Otherwise `raft log verify < FILE` would seem to pass that file, while it checks the default logs. */

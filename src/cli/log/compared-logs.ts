@@ -98,7 +98,7 @@ async function findLogs(
   }
   const [failure] = logs.length < 2 ? failures.values() : [];
   const namesWithoutLog = [...failures.keys()];
-  if (failure !== undefined && findPlannerWithoutLog(namesWithoutLog) === undefined) throw failure;
+  if (failure !== undefined && (await findPlannerWithoutLog(namesWithoutLog)) === undefined) throw failure;
   if (failure !== undefined) return { logs, namesWithoutLog, failure };
   for (const { message } of failures.values()) note(`${message} Only the others are compared.`);
   return { logs, namesWithoutLog };

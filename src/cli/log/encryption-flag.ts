@@ -1,5 +1,6 @@
 import * as Flags from '@oclif/core/flags';
-import type { Keyring } from '../../foreign/etcd/encryption/keyring.ts';
+import type { Decrypter } from '../../inspect/model/key-state.ts';
+import { loadForeign } from '../../inspect/open/foreign-files.ts';
 
 export const encryptionFlag = {
   'encryption-config': Flags.string({
@@ -12,8 +13,6 @@ export interface EncryptionFlag {
   readonly 'encryption-config'?: string | undefined;
 }
 
-export async function loadKeyring({ 'encryption-config': path }: EncryptionFlag): Promise<Keyring | undefined> {
-  if (path === undefined) return undefined;
-  const { readEncryptionConfig } = await import('../../foreign/etcd/encryption/read-config.ts');
-  return await readEncryptionConfig(path);
+export async function loadKeyring({ 'encryption-config': path }: EncryptionFlag): Promise<Decrypter | undefined> {
+  return path === undefined ? undefined : await (await loadForeign()).readEncryptionConfig(path);
 }

@@ -1,4 +1,5 @@
 import * as Flags from '@oclif/core/flags';
+import { loadForeign } from '../../inspect/open/foreign-files.ts';
 import { findLog } from './find-log.ts';
 
 export const walDirFlag = {
@@ -16,7 +17,7 @@ export interface WalDirFlag {
 export function chooseLogFinder({ 'wal-dir': walDirectory }: WalDirFlag): typeof findLog {
   if (walDirectory === undefined) return findLog;
   return async (name) => {
-    const { locateLogOnOtherDisk } = await import('../../foreign/open/detect-log.ts');
+    const { locateLogOnOtherDisk } = await loadForeign();
     return { location: await locateLogOnOtherDisk(name, walDirectory), writerStatus: 'none' };
   };
 }

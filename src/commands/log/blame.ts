@@ -21,8 +21,6 @@ import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
 import { selectionFlags } from '../../cli/log/selection-flags.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import { readAuditLog } from '../../foreign/kubernetes/audit-log.ts';
-import { KeyAudit } from '../../foreign/kubernetes/key-audit.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { omitMaskedValues, type SecretMasker } from '../../inspect/log/entry/secrets.ts';
 import { buildCommitField, type KnownCommitIndex } from '../../inspect/log/known-commit.ts';
@@ -30,6 +28,8 @@ import type { LogLocation } from '../../inspect/log/locate.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
 import { formatLockChange } from '../../inspect/log/replay/lock-changes.ts';
 import { valueToText } from '../../inspect/model/key-state.ts';
+import type { WriteAudit } from '../../inspect/model/kubernetes-write.ts';
+import { loadForeign } from '../../inspect/open/foreign-files.ts';
 import {
   type BlameTarget,
   hasKnownTime,
@@ -49,7 +49,7 @@ interface Blame {
   readonly log: ChosenLog;
   readonly flags: LogUse['flags'];
   readonly options: KeyHistoryOptions & { readonly secrets: SecretMasker };
-  readonly audit: KeyAudit | undefined;
+  readonly audit: WriteAudit | undefined;
   readonly commitIndex: KnownCommitIndex;
 }
 
@@ -123,7 +123,8 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
       log,
       flags,
       options: { writerStatus, secrets: this.createMasker(flags), decrypt: keyring?.decryptSelected },
-      audit: flags['audit-log'] && (await this.#readAuditLogs(flags['audit-log'], key ?? '')),
+      audit:
+        flags['audit-log'] && (await (await loadForeign()).readAuditLogs(flags['audit-log'], key ?? '', this.note)),
       commitIndex: await this.readKnownCommitIndex(location),
     };
     const ranges: PrintedRange[] = [];
@@ -223,16 +224,6 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
       ),
     );
     return true;
-  }
-
-  async #readAuditLogs(paths: readonly string[], key: string): Promise<KeyAudit> {
-    const audit = new KeyAudit(key);
-    for (const path of paths) {
-      const skippedCount = await readAuditLog(path, audit);
-      if (skippedCount > 0)
-        this.note(`Skipped ${pluralize(skippedCount, 'line')} of ${path}: truncated, or not an audit event.`);
-    }
-    return audit;
   }
 }
 

@@ -20,14 +20,6 @@ import { createIndexOrTimeFlag } from '../../cli/log/selection-flags.ts';
 import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { formatItemLine, formatStateHeading, renderObjects, toStateJsonItem } from '../../cli/log/state-lines.ts';
 import { type WalDirFlag, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import type { Keyring } from '../../foreign/etcd/encryption/keyring.ts';
-import { readStateFileKeys } from '../../foreign/open/state-file.ts';
-import {
-  createUncheckedError,
-  findUndecodable,
-  formatUndecodableHeading,
-  readServedState,
-} from '../../foreign/open/state-undecodable.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { isMaskedValue } from '../../inspect/log/entry/secrets.ts';
 import { collectItems } from '../../inspect/log/foreign/bounded-memory.ts';
@@ -38,7 +30,9 @@ import type { ReplayReadOptions } from '../../inspect/log/replay/log-replay.ts';
 import { readMachineState, renderMachineState } from '../../inspect/log/replay/machine-state.ts';
 import { readKeyAt, readStateAt } from '../../inspect/log/replay/read-state.ts';
 import { hasKeyName, type NamespacedKey, qualifyKey } from '../../inspect/model/foreign-entry.ts';
+import type { Decrypter } from '../../inspect/model/key-state.ts';
 import { checkItem, type KeyState, type KeyStateItem, UNDECODABLE_MARK } from '../../inspect/model/key-state.ts';
+import { loadForeign, loadForeignFor } from '../../inspect/open/foreign-files.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
@@ -123,8 +117,8 @@ defineMachine.`;
     if (matchingItems.length === 0)
       await warnOfStarPrefix(prefix, (meant) => allItems.some((item) => hasPrefix(item, meant)));
     if (flags.undecodable && this.isUnconfirmed && allItems.length === 0)
-      throw createUncheckedError(log.name, log.args);
-    const check = flags.undecodable ? findUndecodable(matchingItems, keyring) : undefined;
+      throw (await loadForeign()).createUncheckedError(log.name, log.args);
+    const check = flags.undecodable ? (await loadForeign()).checkObjects(matchingItems, keyring) : undefined;
     const selectedItems = check?.items ?? matchingItems;
     if (flags.format === 'yaml') return await this.#writeYaml(selectedItems, flags, keyring);
     const selectedObjects = objects.filter(
@@ -141,11 +135,7 @@ defineMachine.`;
       ...commitFields,
     };
     this.printResult({ ...headingJson, ...(objects.length === 0 ? {} : { objects: selectedObjects }) }, () =>
-      paragraph(
-        check
-          ? formatUndecodableHeading(check)
-          : formatStateHeading(state, allItems.length, prefix, selectedItems.length),
-      ),
+      paragraph(check?.heading ?? formatStateHeading(state, allItems.length, prefix, selectedItems.length)),
     );
     for (const stored of selectedItems) {
       const item = keyring?.decryptItem(stored) ?? stored;
@@ -165,26 +155,23 @@ defineMachine.`;
     const needsValue = (each: string) => (key === undefined ? each.startsWith(prefix) : each === key);
     // The last state in a database or backup of another system, such as etcd, can be read without a replay.
     const isLastState = (at ?? revision ?? backup) === undefined;
-    const fileState =
-      isLastState && !log.stage
-        ? await readStateFileKeys(await getReadablePath(log.name), needsValue, log.name, key)
-        : undefined;
+    const fileState = isLastState && !log.stage ? await readStateFile(log.name, needsValue, key) : undefined;
     this.markUnconfirmed(fileState?.doubts);
     if (fileState !== undefined) return { ...fileState, commitFields: { committedThrough: fileState.index } };
     return await this.#replay(log, flags, async (location, options) => {
       const query = { ...options, revision, needsValue };
-      if (flags.undecodable && isLastState) return await readServedState(location, query);
+      if (flags.undecodable && isLastState) return await (await loadForeign()).readServedState(location, query);
       return key === undefined ? readStateAt(location, query) : readKeyAt(location, key, query);
     });
   }
 
-  async #writeYaml(items: readonly KeyStateItem[], flags: StateFlags, keyring?: Keyring): Promise<void> {
-    const { formatItemAsYaml } = await import('../../foreign/kubernetes/state-yaml.ts');
+  async #writeYaml(items: readonly KeyStateItem[], flags: StateFlags, keyring?: Decrypter): Promise<void> {
+    const { formatItemAsYaml } = await loadForeign();
     const masker = this.createMasker(flags);
     let hasWritten = false;
     for (const stored of items) {
       const item = keyring?.decryptItem(stored) ?? stored;
-      const { text, warning } = formatItemAsYaml(item, masker, process.stdout.isTTY || flags.mask);
+      const { text, warning } = await formatItemAsYaml(item, masker, process.stdout.isTTY || flags.mask);
       await this.write(text);
       this.noteText(warning);
       hasWritten ||= text !== '';
@@ -197,7 +184,7 @@ defineMachine.`;
   async #printMachineState(log: ChosenLog, flags: StateFlags, machine: MachineType): Promise<void> {
     if (flags.prefix !== undefined || flags.value !== undefined)
       throw createUsageError('--prefix and --value work only with the key-value store.', ['Use --json and jq.']);
-    if (!log.stage && (await readStateFileKeys(await getReadablePath(log.name), () => false, log.name)) !== undefined)
+    if (!log.stage && (await readStateFile(log.name, () => false)) !== undefined)
       throw createForeignDataError(`${log.name} is a database of etcd, Consul, Nomad or Vault`, machine);
     const { index, term, content, commitFields } = await this.#replay(log, flags, (location, options) => {
       throwIfForeignLog(location, machine);
@@ -235,7 +222,7 @@ defineMachine.`;
     return { ...state, commitFields: { committedThrough, ...buildCommitField(state.index, commitIndex) } };
   }
 
-  async #writeValue(stored: KeyStateItem, flags: StateFlags, keyring?: Keyring): Promise<void> {
+  async #writeValue(stored: KeyStateItem, flags: StateFlags, keyring?: Decrypter): Promise<void> {
     if (flags.format === 'yaml') return await this.#writeYaml([stored], flags, keyring);
     const item = keyring?.decryptItem(stored) ?? stored;
     keyring?.throwIfEncrypted();
@@ -262,6 +249,11 @@ interface StateFlags extends WalDirFlag {
   readonly value?: string | undefined;
   readonly undecodable?: boolean;
   readonly format?: 'yaml' | undefined;
+}
+
+async function readStateFile(name: string, needsValue: (key: string) => boolean, onlyKey?: string) {
+  const path = await getReadablePath(name);
+  return await (await loadForeignFor(path))?.readStateFileKeys(path, needsValue, name, onlyKey);
 }
 
 /** A prefix matches the namespace only if it contains all of it, so that `d` does not select everything in `default`. */

@@ -11,11 +11,10 @@ import { describeSelection, selectionFlags, tailFlag } from '../../cli/log/selec
 import { logServerFlags } from '../../cli/log/server-flags.ts';
 import { renderBackupStats, renderLogStats, renderSpaceReport } from '../../cli/log/stats-lines.ts';
 import { chooseLogFinder, walDirFlag } from '../../cli/log/wal-dir-flag.ts';
-import { measureStateFile } from '../../foreign/open/measure-state-file.ts';
-import { readStateFileKeys } from '../../foreign/open/state-file.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import { createLogProgress } from '../../inspect/log/progress.ts';
 import { listGroupsBySize } from '../../inspect/model/tally.ts';
+import { loadForeignFor } from '../../inspect/open/foreign-files.ts';
 import { computeLogStats } from '../../inspect/tools/report/stats.ts';
 import { KEY_BYTES_MAX } from '../../lib/limits.ts';
 
@@ -99,7 +98,11 @@ backup, counts rows by type or key prefix.`;
   /** Reports the disk usage of another system's database or backup. Returns false for any other file. */
   async #reportStateFile(log: string, flags: InferredFlags<typeof LogStats.flags>): Promise<boolean> {
     const file = await getReadablePath(log);
-    const stateFileUsage = await withThroughputBar('Measuring', ({ update }) => measureStateFile(file, update, flags));
+    const foreign = await loadForeignFor(file);
+    if (foreign === undefined) return false;
+    const stateFileUsage = await withThroughputBar('Measuring', ({ update }) =>
+      foreign.measureStateFile(file, update, flags),
+    );
     const noteIgnoredFilters = () => {
       if (Object.keys({ ...selectionFlags, ...tailFlag }).some((name) => name in flags))
         this.note('Filters are ignored: this is not a log.');
@@ -111,7 +114,7 @@ backup, counts rows by type or key prefix.`;
       this.printResult({ space }, () => renderSpaceReport(space));
       return true;
     }
-    const { index = 0n, term, rows } = (await readStateFileKeys(file, () => false)) ?? {};
+    const { index = 0n, term, rows } = (await foreign.readStateFileKeys(file, () => false)) ?? {};
     if (rows !== undefined) {
       noteIgnoredFilters();
       const backup = { file: log, index, term, groups: listGroupsBySize(rows) };

@@ -1,13 +1,13 @@
 // What the inspector shows and copies to recover data from etcd: objects as YAML, and the command that undoes a delete.
 
-import { isLeaseTraffic } from './format/lease-traffic.ts';
-import type { KeyDeletion, KeyView } from '../../inspect/model/log-format.ts';
 import { UNDECODABLE_MARK } from '../../inspect/model/key-state.ts';
+import type { KeyDeletion, KeyView } from '../../inspect/model/log-format.ts';
 import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
 import { isUndecodable } from '../kubernetes/decodability.ts';
 import { formatKubernetesValue } from '../kubernetes/describe-object.ts';
 import { findResourcePrefix, RootFinder, USUAL_ROOTS } from '../kubernetes/key-roots.ts';
 import { formatYamlDocument, quoteYamlString, toKubectlObject } from '../kubernetes/to-yaml.ts';
+import { isLeaseTraffic } from './format/lease-traffic.ts';
 import { isContainer, isTransientKey, parseObjectKey } from './undelete/object-key.ts';
 import { formatResource } from './undelete/stored-object.ts';
 
@@ -25,7 +25,7 @@ export function createKeyView(): KeyView {
 }
 
 /** Formats a value as `kubectl get -o yaml` does, or an unknown kind field by field. Undefined if it is no object. */
-function formatObject(value: Uint8Array, key?: string): string | undefined {
+export function formatObject(value: Uint8Array, key?: string): string | undefined {
   if (isUndecodable(value, key)) return `# ${UNDECODABLE_MARK}.\n`;
   const result = toKubectlObject(value);
   if (result.object === undefined) return formatKubernetesValue(value);

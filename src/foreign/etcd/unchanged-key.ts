@@ -12,7 +12,12 @@ import { hasKubectlName, isContainerKey, parseObjectKey } from './undelete/objec
 
 const SUGGESTED_KEYS_MAX = 5;
 
-export async function explainUnchangedKey(unchanged: RaftError, key: string, location: LogLocation, log: SuggestedArgs) {
+export async function explainUnchangedKey(
+  unchanged: RaftError,
+  key: string,
+  location: LogLocation,
+  log: SuggestedArgs,
+) {
   const finder = new RootFinder();
   const needsValue = (each: string, value?: Uint8Array) => {
     if (value !== undefined) finder.observe(each, value);

@@ -7,11 +7,26 @@ import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
 import { readLineBatches } from '../../lib/text/lines.ts';
+import { pluralize } from '../../lib/text/pluralize.ts';
 import { convertToUtf8, decodeTextFile, NOT_TEXT } from '../../lib/text/text-encoding.ts';
-import { isAuditEvent, type KeyAudit } from './key-audit.ts';
+import { isAuditEvent, KeyAudit } from './key-audit.ts';
 
 /** The API server rotates its audit log at 100 MB by default, and writes no event that is larger than a file. */
 const LINE_BYTES_MAX = 128 * 2 ** 20;
+
+export async function readAuditLogs(
+  paths: readonly string[],
+  key: string,
+  note: (text: string) => void,
+): Promise<KeyAudit> {
+  const audit = new KeyAudit(key);
+  for (const path of paths) {
+    const skippedCount = await readAuditLog(path, audit);
+    if (skippedCount > 0)
+      note(`Skipped ${pluralize(skippedCount, 'line')} of ${path}: truncated, or not an audit event.`);
+  }
+  return audit;
+}
 
 /** Streams a Kubernetes audit log, which may be compressed, into `audit`. Returns the number of unreadable lines. */
 export async function readAuditLog(path: string, audit: KeyAudit): Promise<number> {

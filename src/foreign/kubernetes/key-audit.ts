@@ -3,7 +3,7 @@
 // named only if a request shows that it made the change, and no request of another user could have made it.
 // One case cannot be told apart: the log lacks the real request, but has a repetition of it from the same moment.
 
-import type { AuditUser, KubernetesWrite } from '../../inspect/model/kubernetes-write.ts';
+import type { AuditUser, KubernetesWrite, LogPosition } from '../../inspect/model/kubernetes-write.ts';
 import { findOwnValue, isRecord, isShallowJson } from '../../lib/json.ts';
 import { parseSeconds } from './find-writer.ts';
 import { findRoot } from './key-roots.ts';
@@ -37,9 +37,6 @@ export function isAuditEvent(json: unknown): json is AuditEvent {
 
 /** How far a request may be from the estimated time of its entry. Leases, which date the log, are renewed every 10 s. */
 const TOLERANCE_SECONDS = 15;
-
-/** The revision of a write and its estimated time, as in a row of `raft log blame`. */
-type LogPosition = Readonly<Record<'revision' | 'time' | 'timeIs', string | null>>;
 
 type AuditedRequest = NonNullable<ReturnType<typeof summarizeRequest>>;
 

@@ -1,13 +1,11 @@
 // Lets `raft status` and `raft log` work without arguments on a host with etcd, Consul, Nomad or Vault.
 
+import type { InstalledLogSearch } from '../../inspect/model/installed-logs.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { addReason, suggest } from '../../lib/text/suggestion.ts';
 import { findInstalledServers, type InstalledServer } from './installed-servers.ts';
 
-export interface DiscoveryOptions {
-  readonly isJson: boolean;
-  /** The error of the command if it finds nothing. */
-  readonly failure: RaftError;
+export interface DiscoveryOptions extends Pick<InstalledLogSearch, 'isJson' | 'failure'> {
   /** Whether the command can do its work on this server. */
   readonly canUse?: (server: InstalledServer) => boolean;
   /** Returns the command line that names the server. */
@@ -29,6 +27,19 @@ export function requireInstalledServers(options: DiscoveryOptions, root = '/'): 
     ...failure.suggestions,
   ];
   throw new RaftError(failure.code, failure.message, { suggestions, cause: failure });
+}
+
+/** Like `requireInstalledServers`, but says what it has found, and returns the data directories. */
+export function requireInstalledLogs(
+  { program, note, ...search }: InstalledLogSearch,
+  root: string,
+): readonly string[] {
+  const canUse = (server: InstalledServer) => program === undefined || server.program === program;
+  const formatCommand = (server: InstalledServer) =>
+    canUse(server) ? search.formatCommand(server.dataDirectory) : formatVerifyCommand(server);
+  const servers = requireInstalledServers({ ...search, canUse, formatCommand }, root);
+  for (const server of servers) note(`Found ${describeServer(server)}: ${formatCommand(server)}`);
+  return servers.map(({ dataDirectory }) => dataDirectory);
 }
 
 export function describeServer({ program, kind = 'service' }: InstalledServer): string {

@@ -3,11 +3,10 @@
 import { existsSync } from 'node:fs';
 import { type LogLocation, listLogArguments, resolveBesideLog } from '../../inspect/log/locate.ts';
 import { readStateAt, type StateQuery } from '../../inspect/log/replay/read-state.ts';
-import { checkItem, type KeyState, type KeyStateItem } from '../../inspect/model/key-state.ts';
+import { checkItem, type Decrypter, type KeyState, type KeyStateItem } from '../../inspect/model/key-state.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { type SuggestedArgs, suggest } from '../../lib/text/suggestion.ts';
-import type { Keyring } from '../etcd/encryption/keyring.ts';
 import { findResourcePrefix } from '../kubernetes/key-roots.ts';
 import { readStateFileKeys } from './state-file.ts';
 
@@ -35,7 +34,12 @@ export function createUncheckedError(name: string, logArguments: SuggestedArgs):
   });
 }
 
-export function findUndecodable(allItems: readonly KeyStateItem[], keyring: Keyring | undefined) {
+export function checkObjects(items: readonly KeyStateItem[], keyring: Decrypter | undefined) {
+  const found = findUndecodable(items, keyring);
+  return { ...found, heading: formatUndecodableHeading(found) };
+}
+
+export function findUndecodable(allItems: readonly KeyStateItem[], keyring: Decrypter | undefined) {
   const checks = allItems.map((item) => checkItem(keyring?.decryptItem(item) ?? item));
   // An empty or overwritten value has no remains, but Kubernetes must decode all values of a resource that it stores.
   const resources = new Set(allItems.filter((_, i) => checks[i] === 'decodable').map(findResource));

@@ -1,6 +1,6 @@
-import type { BinaryKey } from './binary-key.ts';
 import { decodeUtf8, toBytes } from '../../lib/bytes.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
+import type { BinaryKey } from './binary-key.ts';
 import type { NamespacedKey, ValueMask } from './foreign-entry.ts';
 import type { Tallies } from './tally.ts';
 
@@ -54,6 +54,14 @@ export interface StoredRecord {
   /** Hashes all that `toComparedItem` shows. */
   hash(): number;
   toComparedItem(): KeyStateItem;
+}
+
+/** Decrypts values that are encrypted at rest, and remembers those for which it lacks the key. */
+export interface Decrypter {
+  readonly decryptSelected: (key: string, value: Uint8Array) => Uint8Array;
+  decryptItem(item: KeyStateItem): KeyStateItem;
+  /** Errors: `configuration`. */
+  throwIfEncrypted(): void;
 }
 
 export type Decodability = 'decodable' | 'undecodable' | 'encrypted' | 'cbor' | 'unknown-kind' | 'not-an-object';

@@ -37,3 +37,10 @@ export interface AuditUser {
   /** The user as whom the request ran (`kubectl --as`), or null. */
   readonly impersonatedUser: string | null;
 }
+
+/** The revision of a write and its estimated time, as in a row of `raft log blame`. */
+export type LogPosition = Readonly<Record<'revision' | 'time' | 'timeIs', string | null>>;
+
+export interface WriteAudit {
+  findUser(write: KubernetesWrite, position: LogPosition): AuditUser | undefined;
+}

@@ -1,8 +1,8 @@
 // The interfaces through which the inspector reads and diagnoses foreign logs, which are the Raft logs of etcd,
 // Consul, Nomad and Vault. A "state" is a database or backup that holds the result of applying a log.
 
-import type { SuggestedArgs } from '../../lib/text/suggestion.ts';
 import type { RaftError } from '../../lib/errors.ts';
+import type { SuggestedArgs } from '../../lib/text/suggestion.ts';
 import type { Problem } from '../../logfmt/damage.ts';
 import type { Position } from '../../logfmt/frame.ts';
 import type { ReadSteps } from '../../logfmt/window.ts';
@@ -324,7 +324,12 @@ export interface ForeignFormat {
   /** Explains how to find a key, if the program's keys are not what its users type. */
   suggestKeyLookup?(program: string | undefined, log: string): readonly string[];
   /** Returns a better error than `unchanged` for a key that no entry has changed, or else `unchanged` itself. */
-  explainUnchangedKey?(unchanged: RaftError, key: string, location: LogLocation, log: SuggestedArgs): Promise<RaftError>;
+  explainUnchangedKey?(
+    unchanged: RaftError,
+    key: string,
+    location: LogLocation,
+    log: SuggestedArgs,
+  ): Promise<RaftError>;
   /** It is a promise, so that only the viewer loads this code. */
   openKeyView?(): Promise<KeyView>;
   createReplay(options: ForeignReplayOptions): ForeignReplay;

@@ -5,6 +5,7 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import { createLogSource } from '../log/create-source.ts';
 import type { LogLocation } from '../log/locate.ts';
 import { verifyLoneSnapshot } from '../log/snapshot-file.ts';
+import { loadForeignFor } from './foreign-files.ts';
 
 /** Throws `damaged` if `location` is a file without any valid entry: the user probably gave the wrong file. */
 export async function throwIfNotALog(location: LogLocation): Promise<void> {
@@ -34,11 +35,11 @@ export function suggestScratchRestore(path: string): readonly string[] {
 
 /** Throws `damaged`, and suggests `raft log state`, if the file is a readable database or backup. */
 async function throwIfStateFile(path: string): Promise<void> {
-  const { checkStateFile, readStateFileKeys } = await import('../../foreign/open/state-file.ts');
+  const foreign = await loadForeignFor(path);
   // `() => false`: no key needs its full value, because this only tests whether the file is readable.
-  const keyState = await readStateFileKeys(path, () => false).catch(() => undefined);
+  const keyState = await foreign?.readStateFileKeys(path, () => false).catch(() => undefined);
   const quotedPath = quoteShellArg(toSlashPath(path));
-  const stateFile = keyState && (await checkStateFile(path, quotedPath));
+  const stateFile = keyState && (await foreign?.checkStateFile(path, quotedPath));
   if (stateFile === undefined) return;
   throw new RaftError('damaged', `${path} is a database or a backup of ${stateFile.system}, not a log.`, {
     suggestions: [suggest('log state', [toSlashPath(path)], 'shows its keys')],

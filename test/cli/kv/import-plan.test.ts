@@ -134,10 +134,10 @@ it('learns of leases, sessions and masks from the items of log state', () => {
     const item = { key: 'k', value, ...fields };
     return plan(JSON.stringify(toStateJsonItem(item, new SecretMasker(true).maskValue(item))));
   };
-  const withLease = (lease: bigint) => ({
-    etcd: { key: toBinaryKey(value), stored: { value, lease, createRevision: 1, modRevision: 1, version: 1 } },
+  const withLease = (lease?: string) => ({
+    record: { key: toBinaryKey(value), lease, hash: () => 1, toComparedItem: () => ({ key: 'k', value }) },
   });
-  const items = [withLease(0n), withLease(0xe12n), { lease: 7 }, { properties: { session: 'a' } }];
+  const items = [withLease(), withLease('e12'), { lease: 7 }, { properties: { session: 'a' } }];
 
   expect(items.map((item) => planItem(item).leased.length)).toEqual([0, 1, 1, 1]);
   expect(() => planItem({ isSecret: true })).toThrow('masked');

@@ -1,4 +1,3 @@
-import type { KeyView } from '../../../src/inspect/model/log-format.ts';
 import { parseTime } from '../../../src/cli/flags/time-flag.ts';
 import { readClipboardText } from '../../../src/cli/tui/inspector/clipboard-text.ts';
 import { EntryEffectLoader, findChangeJumpTarget } from '../../../src/cli/tui/inspector/history-loader.ts';
@@ -26,6 +25,7 @@ import { createLogSource } from '../../../src/inspect/log/create-source.ts';
 import type { Selection, SelectionLabel } from '../../../src/inspect/log/entry/selection.ts';
 import type { Indexer, IndexerProgress } from '../../../src/inspect/log/index/log-indexer.ts';
 import { getIndexName, type LogLocation, locateLog } from '../../../src/inspect/log/locate.ts';
+import type { KeyView } from '../../../src/inspect/model/log-format.ts';
 import { FilteredLog } from '../../../src/inspect/tools/browse/filtered-log.ts';
 import { findRowByTime } from '../../../src/inspect/tools/browse/find-time.ts';
 import { findNearestMatch } from '../../../src/inspect/tools/browse/search.ts';
@@ -52,7 +52,13 @@ export class Inspected {
   #hasNews: () => void = () => {};
   state: InspectorState;
 
-  private constructor(location: LogLocation, name: string, size: TerminalSize, chosen: Chosen | undefined, keyView?: KeyView) {
+  private constructor(
+    location: LogLocation,
+    name: string,
+    size: TerminalSize,
+    chosen: Chosen | undefined,
+    keyView?: KeyView,
+  ) {
     this.#keyView = keyView;
     this.#indexer = createLogSource(location).createIndexer(chosen);
     this.#filter = chosen?.filter;

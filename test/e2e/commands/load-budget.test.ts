@@ -40,6 +40,16 @@ it.each([
   expect(readCode(files).match(/^import .*"(node:)?http";$/gm)).toBeNull();
 });
 
+it.each(['verify', 'inspect', 'dump', 'state', 'blame', 'diff', 'stats'])(
+  'log %s starts without other systems',
+  (name) => {
+    const code = readCode(listLoaded(['cli/main', `commands/log/${name}`, 'chunks/run-inspector']));
+
+    expect(code).toContain('// src/inspect/');
+    expect(code.match(/^\/\/ src\/foreign\/.*/gm)).toBeNull();
+  },
+);
+
 // Both rewrites of scripts/bundle-program.ts match the text of esbuild's output, which an update may change.
 it('a command imports no built-in module, which would load its lazy exports', () => {
   const code = readCode(listLoaded(['cli/main', 'commands/kv/get']));

@@ -1,7 +1,6 @@
 // Renders the payload of a log entry for the inspector's detail pane. A `foreign` entry comes from a log of etcd,
 // Consul, Nomad or Vault. A `level` entry raises the cluster's feature level.
 
-import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { type ChangeBounds, hasClockGoneBack, type TimedEntry } from '../../../inspect/log/entry/change-times.ts';
 import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
 import type { MemberHistory } from '../../../inspect/log/entry/members.ts';
@@ -15,6 +14,7 @@ import {
 } from '../../../inspect/log/entry/payload.ts';
 import { formatTextPreview, parseJsonObjectOrArray, renderValueLines } from '../../../inspect/log/entry/preview.ts';
 import type { EntryContent, RequestedChange } from '../../../inspect/model/foreign-entry.ts';
+import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { decodeUtf8, tryDecodeUtf8 } from '../../../lib/bytes.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { escapeControlCharacters } from '../../../lib/text/terminal-escape.ts';

@@ -59,7 +59,12 @@ const FRAME_LEGEND: Line = [span('CRC ', 'crc'), span('TERM ', 'term'), span('IN
 export function renderDetailPane(
   state: InspectorState,
   log: RowLookup,
-  { bytes, entryEffect, keyView, name = 'LOG' }: Pick<InspectorData, 'bytes' | 'entryEffect' | 'keyView'> & { readonly name?: string },
+  {
+    bytes,
+    entryEffect,
+    keyView,
+    name = 'LOG',
+  }: Pick<InspectorData, 'bytes' | 'entryEffect' | 'keyView'> & { readonly name?: string },
   { rows, columns, canSplit = false }: TerminalSize & { readonly canSplit?: boolean },
 ): DetailPane {
   const blankPane = { lines: [], lineCount: 0, format: state.screenMetrics.detailFormat };
@@ -131,8 +136,7 @@ function buildEntryDetail(
 ): DetailContent {
   const { bytes } = rowBytes;
   const { entryEffect, log } = data;
-  const content =
-    entryContents.get(rowBytes) ?? decodeEntryContent({ ...rowBytes, row }, areSecretsMasked, data);
+  const content = entryContents.get(rowBytes) ?? decodeEntryContent({ ...rowBytes, row }, areSecretsMasked, data);
   entryContents.set(rowBytes, content);
   if (content === undefined) {
     const headerLines = [line('This entry cannot be read: its bytes have changed on disk.', 'note')];

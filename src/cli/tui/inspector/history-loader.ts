@@ -1,6 +1,5 @@
 // Loads the effect of the log inspector's selected entry: how it changed a key, and the key's previous and next change.
 
-import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { createLogSource } from '../../../inspect/log/create-source.ts';
 import { parseKvPayload } from '../../../inspect/log/entry/expression/entry-values.ts';
 import { type AnyPayload, decodeEntryPayload, listTransactionChanges } from '../../../inspect/log/entry/payload.ts';
@@ -8,6 +7,7 @@ import type { Indexer } from '../../../inspect/log/index/log-indexer.ts';
 import { decodeRowEntry, type RowBytes, type RowContent } from '../../../inspect/log/index/row-content.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
 import { qualifyKey } from '../../../inspect/model/foreign-entry.ts';
+import type { KeyView } from '../../../inspect/model/log-format.ts';
 import {
   type EntryOutcome,
   KeyHistoryLoader,

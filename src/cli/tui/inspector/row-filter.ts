@@ -1,5 +1,5 @@
-import type { KeyView } from '../../../inspect/model/log-format.ts';
 import type { RowIndex, RowLookup } from '../../../inspect/log/index/row-index.ts';
+import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { FilteredLog } from '../../../inspect/tools/browse/filtered-log.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { sleep } from '../../../lib/sys/sleep.ts';

@@ -1,13 +1,13 @@
 // Runs the full-screen log inspector. This file does the I/O (indexing, reading, searching, drawing) and turns the
 // results into events for the pure `reduceInspector`.
 
-import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { createLogSource } from '../../../inspect/log/create-source.ts';
 import type { SelectionLabel } from '../../../inspect/log/entry/selection.ts';
 import type { Indexer, IndexerOptions, IndexerProgress } from '../../../inspect/log/index/log-indexer.ts';
 import { getIndexName, type LogLocation } from '../../../inspect/log/locate.ts';
 import { TAIL_POLL_INTERVAL_MS } from '../../../inspect/log/tail-log.ts';
+import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { findRowByTime, type TimeMatch } from '../../../inspect/tools/browse/find-time.ts';
 import { findNearestMatch } from '../../../inspect/tools/browse/search.ts';
 import { prioritize, throttleBackgroundRuns } from '../../../inspect/tools/history/background-run.ts';

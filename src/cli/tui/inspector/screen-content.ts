@@ -1,4 +1,3 @@
-import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { isDeepStrictEqual } from 'node:util';
 import { SecretMasker } from '../../../inspect/log/entry/secrets.ts';
 import type { SelectionLabel } from '../../../inspect/log/entry/selection.ts';
@@ -10,6 +9,7 @@ import {
   readRowContents,
 } from '../../../inspect/log/index/row-content.ts';
 import type { RowLookup } from '../../../inspect/log/index/row-index.ts';
+import type { KeyView } from '../../../inspect/model/log-format.ts';
 import { EXCERPT_BYTES_MAX } from '../../../lib/limits.ts';
 import type { FollowedNode } from '../../log/followed-node.ts';
 import type { EntryEffect } from './history-loader.ts';

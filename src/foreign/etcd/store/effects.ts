@@ -1,4 +1,3 @@
-import { crc32 } from '../../../logfmt/crc.ts';
 import { type BinaryKey, toBinaryKey, toKeyBytes } from '../../../inspect/model/binary-key.ts';
 import type { ForeignMember, LogEntry, ValueMask } from '../../../inspect/model/foreign-entry.ts';
 import {
@@ -14,6 +13,7 @@ import { type KeyStateItem, type StoredRecord, UNDECODABLE_MARK } from '../../..
 import type { KubernetesWrite } from '../../../inspect/model/kubernetes-write.ts';
 import { areBytesEqual, decodeUtf8, encodeUtf8 } from '../../../lib/bytes.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
+import { crc32 } from '../../../logfmt/crc.ts';
 import { checkDecodability, isUndecodable } from '../../kubernetes/decodability.ts';
 import { describeObjectDiff, summarizeKubernetesValue } from '../../kubernetes/describe-object.ts';
 import { decodeObjectMetadata, findWritingManager, nameProgram } from '../../kubernetes/find-writer.ts';

@@ -2,11 +2,11 @@
 // replayed entries, because revisions that only a database has have no index. A container is a namespace or a
 // CustomResourceDefinition: deleting it deletes the objects in it.
 
-import type { KeyStateItem } from '../../../inspect/model/key-state.ts';
 import { LogTimes } from '../../../inspect/log/foreign/log-times.ts';
 import type { ReplayedEntry, ReplayReadOptions, ReplaySource } from '../../../inspect/log/replay/log-replay.ts';
 import type { LogEntry } from '../../../inspect/model/foreign-entry.ts';
 import type { Decrypt, ForeignChange, ForeignEffect } from '../../../inspect/model/foreign-replay.ts';
+import type { KeyStateItem } from '../../../inspect/model/key-state.ts';
 import { areBytesEqual, toBytes } from '../../../lib/bytes.ts';
 import { decodeObjectMetadata, isTerminatingObject } from '../../kubernetes/find-writer.ts';
 import { findRoot, RootFinder } from '../../kubernetes/key-roots.ts';
@@ -245,7 +245,11 @@ export class DeletionTracker {
     for (const { key, value, revision, record } of items) {
       const deletion = this.#recentDeletions.get(key);
       // The key is older than its deletion, so etcd rejected that request.
-      if (deletion?.lastRevision && record instanceof EtcdRecord && record.stored.createRevision <= deletion.lastRevision)
+      if (
+        deletion?.lastRevision &&
+        record instanceof EtcdRecord &&
+        record.stored.createRevision <= deletion.lastRevision
+      )
         this.#deletions.delete(deletion);
       const [version, bytes] = [this.#versions.get(key), toBytes(value)];
       const hasSameValue = version?.storedValue !== undefined && areBytesEqual(version.storedValue, bytes);

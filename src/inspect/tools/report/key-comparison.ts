@@ -1,11 +1,5 @@
 // Decides at which moment two states are compared, and how each is read.
 
-import {
-  detectStateFormat,
-  isStateFile,
-  readStateFileKeys,
-  throwIfUnrecognizable,
-} from '../../../foreign/open/state-file.ts';
 import { createUsageError } from '../../../lib/errors.ts';
 import { minBigInt } from '../../../lib/math.ts';
 import { pluralize } from '../../../lib/text/pluralize.ts';
@@ -17,6 +11,7 @@ import { isRevisionLog, type LogLocation, openHistory } from '../../log/locate.t
 import { readStateAt } from '../../log/replay/read-state.ts';
 import type { KeySource, StoredRevisions } from '../../model/history.ts';
 import type { KeyState } from '../../model/key-state.ts';
+import { loadForeign, loadForeignFor } from '../../open/foreign-files.ts';
 import { createReplaySource } from './key-sources.ts';
 
 /** Without `at` and `revision`, it means the newest state. */
@@ -40,9 +35,10 @@ export type Note = (text: string | undefined) => void;
 
 export async function openSide(moment: Moment, path: string, findLog: FindLog): Promise<Side> {
   const { name, at, revision } = moment;
-  await throwIfUnrecognizable(path, name);
-  const isRevisionFile = (await detectStateFormat(path))?.locateRevisions !== undefined;
-  if (!isRevisionFile && (at ?? revision) === undefined && (await isStateFile(path)))
+  const foreign = await loadForeignFor(path);
+  await foreign?.throwIfUnrecognizable(path, name);
+  const isRevisionFile = (await foreign?.detectStateFormat(path))?.locateRevisions !== undefined;
+  if (!isRevisionFile && (at ?? revision) === undefined && (await foreign?.isStateFile(path)))
     return { name, path, log: undefined, database: undefined, doubts: [] };
   if (isRevisionFile && typeof at === 'bigint')
     throw createUsageError(`${name} has revisions, but no log entries.`, [`Use ${name}@rev:REVISION.`]);
@@ -122,7 +118,7 @@ function createSideReplay(side: Side, note: Note): KeySource {
     const moment = firstPass ? { at: firstPass.index, revision: firstPass.revision } : { at, revision };
     const state = log
       ? await readStateAt(log, { ...moment, needsValue, onDamage })
-      : ((await readStateFileKeys(path, needsValue, name)) as KeyState);
+      : ((await (await loadForeign()).readStateFileKeys(path, needsValue, name)) as KeyState);
     if (firstPass !== undefined) return state;
     if (typeof at === 'bigint' && state.index < at)
       throw createUsageError(`${name}@${at} is after the last index, ${state.index}.`);

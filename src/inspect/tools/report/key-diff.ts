@@ -1,6 +1,5 @@
 // Compares two states key by key. A first pass keeps one hash for each key, and a second reads only those that differ.
 
-import { describeObjectDiff } from '../../../foreign/kubernetes/describe-object.ts';
 import { areBytesEqual, toBytes } from '../../../lib/bytes.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import type { SecretMasker } from '../../log/entry/secrets.ts';
@@ -9,12 +8,15 @@ import { formatStoredValue } from '../../model/foreign-replay.ts';
 import type { KeySource } from '../../model/history.ts';
 import { checkItem, type KeyStateItem, UNDECODABLE_MARK } from '../../model/key-state.ts';
 import { KeyTable } from '../../model/key-table.ts';
+import { loadForeign } from '../../open/foreign-files.ts';
 
 export interface KeyDifference {
   /** `rewritten` means that the value is the same, but its revisions, version, lease or deadline are not. */
   readonly op: 'added' | 'removed' | 'changed' | 'rewritten';
   readonly before: KeyStateItem | undefined;
   readonly after: KeyStateItem | undefined;
+  /** Compares the values field by field, if both are objects of Kubernetes. */
+  readonly describeFields?: Awaited<ReturnType<typeof loadFieldDiff>>;
 }
 
 /** Yields the keys that differ, in the order of their bytes. */
@@ -37,13 +39,22 @@ export async function* diffKeys(
   for (const key of [...oldKeys.keys(), ...[...newKeys.keys()].filter((each) => !oldKeys.has(each))].sort()) {
     const [before, after] = [await oldKeys.get(key)?.(), await newKeys.get(key)?.()];
     if (before === undefined || after === undefined) yield { op: before ? 'removed' : 'added', before, after };
-    else if (!areBytesEqual(toBytes(before.value), toBytes(after.value))) yield { op: 'changed', before, after };
+    else if (!areBytesEqual(toBytes(before.value), toBytes(after.value)))
+      yield { op: 'changed', before, after, describeFields: await loadFieldDiff(after) };
     else if (describeMetadataDiff(before, after) !== '') yield { op: 'rewritten', before, after };
   }
 }
 
+/** Any store can hold an object of Kubernetes as JSON. Other text needs none of that code. */
+async function loadFieldDiff({ value }: KeyStateItem) {
+  return typeof value === 'string' && !value.includes('"kind"') ? undefined : (await loadForeign()).describeObjectDiff;
+}
+
 /** Describes a difference in the words of `raft log blame`. */
-export function describeKeyDifference({ op, before, after }: KeyDifference, masker: SecretMasker): string {
+export function describeKeyDifference(
+  { op, before, after, describeFields }: KeyDifference,
+  masker: SecretMasker,
+): string {
   const isMasked = masker.isMaskingOn && (before?.isSecret === true || after?.isSecret === true);
   const summarize = (item: KeyStateItem | undefined) => {
     if (item === undefined) return [];
@@ -57,7 +68,7 @@ export function describeKeyDifference({ op, before, after }: KeyDifference, mask
   if (op === 'rewritten') return metadata;
   const mask = (value: Uint8Array) => masker.maskParts(value, after.maskParts);
   const isOpaque = isMasked || [before, after].some((item) => checkItem(item) === 'undecodable');
-  const objectDiff = isOpaque ? undefined : describeObjectDiff(toBytes(before.value), toBytes(after.value), mask);
+  const objectDiff = isOpaque ? undefined : describeFields?.(toBytes(before.value), toBytes(after.value), mask);
   // A write changes the revision. If it is the same, one of the two values is corrupt, or from another cluster.
   const isSameWrite = after.revision !== undefined && before.revision === after.revision;
   return `${objectDiff ?? summarizeBoth()}${isSameWrite ? `, although both are from revision ${after.revision}` : ''}`;

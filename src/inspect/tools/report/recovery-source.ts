@@ -1,6 +1,5 @@
 // Examines the servers of a cluster that has lost a majority, and lets their system plan the recovery.
 
-import { findMissingLogCase } from '../../../foreign/open/detect-log.ts';
 import { requirePresent } from '../../../lib/assert.ts';
 import { maxBigInt } from '../../../lib/math.ts';
 import { createLogSource } from '../../log/create-source.ts';
@@ -9,6 +8,7 @@ import type { NamedLog } from '../../log/log-cursor.ts';
 import type { ServerExamination } from '../../log/log-source.ts';
 import type { OnProgress } from '../../log/progress.ts';
 import type { Candidate, PlanRecovery, RecoveryChoice } from '../../model/recovery.ts';
+import { loadForeignFor } from '../../open/foreign-files.ts';
 import type { DiffSummary } from './diff.ts';
 
 export type ExaminedLog = NamedLog & ServerExamination;
@@ -26,7 +26,7 @@ export async function chooseRecoverySource(
   summary: DiffSummary,
   directoriesWithoutLog: readonly string[] = [],
 ): Promise<RecoveryChoice> {
-  const planRecovery = logs[0]?.planRecovery ?? findPlannerWithoutLog(directoriesWithoutLog);
+  const planRecovery = logs[0]?.planRecovery ?? (await findPlannerWithoutLog(directoriesWithoutLog));
   if (planRecovery === undefined || !canRankServers(logs, summary))
     return { best: undefined, damagedServers: [], newerServers: [] };
   const candidates = logs.map((log, logNumber) => toCandidate(log, summary, logNumber));
@@ -34,8 +34,11 @@ export async function chooseRecoverySource(
 }
 
 /** Returns undefined unless one of the directories has a database from which its system can recover. */
-export function findPlannerWithoutLog(directories: readonly string[]): PlanRecovery | undefined {
-  return directories.flatMap((directory) => findMissingLogCase(directory)?.planRecovery ?? [])[0];
+export async function findPlannerWithoutLog(directories: readonly string[]): Promise<PlanRecovery | undefined> {
+  const cases = await Promise.all(
+    directories.map(async (path) => (await loadForeignFor(path))?.findMissingLogCase(path)),
+  );
+  return cases.flatMap((each) => each?.planRecovery ?? [])[0];
 }
 
 /** False if the logs conflict or may have split, or if one of them allows no plan. */
