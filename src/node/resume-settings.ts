@@ -1,4 +1,4 @@
-import { readRecordedMembers } from './recovery/find-cluster.ts';
+import { readRecordedMembers } from './membership/find-cluster.ts';
 import { readStartupSettings, type StartupSettings } from './startup-settings.ts';
 
 /**

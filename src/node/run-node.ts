@@ -3,17 +3,17 @@
 import { onAbort } from '../lib/abort.ts';
 import { RaftError, toRaftError } from '../lib/errors.ts';
 import { sleep } from '../lib/sys/sleep.ts';
-import { bootstrapIfEmpty } from './auto-join/bootstrap.ts';
 import { lockDataDirectory } from './data-directory.ts';
-import { decideNext, type RunEnd } from './decide-next.ts';
-import type { Obstacle } from './join/decide-step.ts';
+import { bootstrapIfEmpty } from './membership/bootstrap.ts';
+import { decideNext, type RunEnd } from './membership/decide-next.ts';
+import type { Obstacle } from './membership/decide-step.ts';
+import { SupersededError, stayOut } from './membership/successor.ts';
+import { WaitReason } from './membership/wait-reason.ts';
+import { type Start, waitToRejoin } from './membership/wait-to-rejoin.ts';
 import { loadNodeTls } from './node-tls.ts';
 import { type Life, type NodeOptions, openNode, type RunNodeOptions, type RunningNode } from './open-node.ts';
-import { SupersededError, stayOut } from './recovery/successor.ts';
-import { type Start, waitToRejoin } from './recovery/wait-to-rejoin.ts';
 import { requireReady } from './routes/routes.ts';
 import { loadSharedDenyLists } from './shared-deny-lists.ts';
-import { WaitReason } from './wait-reason.ts';
 import { serveWhileWaiting } from './waiting-node.ts';
 
 const OUTDATED_POLL_MS = 1_000;

@@ -10,7 +10,7 @@ import type { Disk } from '../raft/storage/disk.ts';
 import { createDiskError } from '../raft/storage/disk-error.ts';
 import { STARTUP_FILE } from '../raft/storage/layout.ts';
 import { readSmallFile, replaceFile } from '../raft/storage/small-file.ts';
-import type { JoinOptions } from './join/decide-step.ts';
+import type { JoinOptions } from './membership/decide-step.ts';
 import type { NodeTlsSettings } from './node-tls.ts';
 
 /** The settings of a node's last start, saved in its data directory so that a restart needs no flags. */

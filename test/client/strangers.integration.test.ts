@@ -14,7 +14,7 @@ import { decodeUtf8, encodeUtf8 } from '../../src/lib/bytes.ts';
 import { RaftError } from '../../src/lib/errors.ts';
 import { respondToRequestTimeout } from '../../src/net/http/client-error.ts';
 import { PATHS } from '../../src/net/http/paths.ts';
-import { fetchLeaderStatus } from '../../src/node/recovery/rejoin.ts';
+import { fetchLeaderStatus } from '../../src/node/membership/rejoin.ts';
 import { releaseStopPermit } from '../../src/operate/stop-permit.ts';
 import { transferLeadership } from '../../src/operate/transfer-leadership.ts';
 import { logIndex, nodeId, term } from '../../src/raft/model/brands.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { detectPod } from '../../lib/sys/container.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { keepCopy } from '../../node/recovery/kept-copies.ts';
+import { keepCopy } from '../../node/membership/kept-copies.ts';
 import { type Examination, isWorking, planRecoverySteps } from '../../operate/advice/recovery-planner.ts';
 import type { Step } from '../../operate/advice/steps.ts';
 import { wordStep } from '../../operate/advice/wording.ts';

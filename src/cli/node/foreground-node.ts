@@ -136,7 +136,7 @@ async function logRemoval(options: NodeOptions, removal: RaftError, isLocal: boo
 
 /** `raft node rejoin` needs `--server` unless the directory has initial members. The hosts in `--join` may be gone. */
 async function suggestRejoin(options: NodeOptions): Promise<string> {
-  const { listRecordedMemberUrls, readRecordedPeers } = await import('../../node/recovery/find-cluster.ts');
+  const { listRecordedMemberUrls, readRecordedPeers } = await import('../../node/membership/find-cluster.ts');
   const recorded = await readRecordedPeers(options.dataDir, options);
   const servers = listRecordedMemberUrls(recorded).join(',') || 'URL-OF-A-MEMBER';
   return suggest('node rejoin', [

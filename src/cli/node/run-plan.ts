@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { resolvePemPath } from '../../net/tls/pem.ts';
-import type { Policy } from '../../node/decide-next.ts';
-import type { JoinOptions } from '../../node/join/decide-step.ts';
+import type { Policy } from '../../node/membership/decide-next.ts';
+import type { JoinOptions } from '../../node/membership/decide-step.ts';
 import { type NodeFlags, resolveAutoJoinSettings, resolveNodeSettings } from '../../node/node-settings.ts';
 import type { NodeOptions } from '../../node/open-node.ts';
 import type { EverySetting, StartupSettings } from '../../node/startup-settings.ts';

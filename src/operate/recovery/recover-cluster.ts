@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs';
 import { RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { readNodeIdentity } from '../../node/data-directory.ts';
-import { moveDataAside } from '../../node/recovery/move-data-aside.ts';
+import { moveDataAside } from '../../node/membership/move-data-aside.ts';
 import { editCluster } from '../local/cluster-file.ts';
 import type { Cluster, ClusterNode, UnfinishedRecovery } from '../local/cluster-format.ts';
 import { findNodeProcess } from '../local/node-process.ts';

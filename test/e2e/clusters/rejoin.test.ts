@@ -2,7 +2,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { requireCanRejoin } from '../../../src/node/recovery/rejoin.ts';
+import { requireCanRejoin } from '../../../src/node/membership/rejoin.ts';
 import { eventually } from '../../support/eventually.ts';
 import { createInitialMember } from '../../support/initial-member.ts';
 import { RealCluster, type RealNode, withElectionTimeout } from '../../support/real-cluster.ts';

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
-import { moveDataAside } from '../../../src/node/recovery/move-data-aside.ts';
+import { moveDataAside } from '../../../src/node/membership/move-data-aside.ts';
 import { readSurvivor } from '../../../src/operate/recovery/read-survivor.ts';
 import { recoverNode } from '../../../src/operate/recovery/recover-node.ts';
 import { NodeDisk } from '../../../src/raft/storage/node-disk.ts';

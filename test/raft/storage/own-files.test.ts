@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { checkLinkedData } from '../../../src/node/recovery/linked-data.ts';
+import { checkLinkedData } from '../../../src/node/membership/linked-data.ts';
 import { createDiskError } from '../../../src/raft/storage/disk-error.ts';
 import * as layout from '../../../src/raft/storage/layout.ts';
 import { NodeDisk } from '../../../src/raft/storage/node-disk.ts';

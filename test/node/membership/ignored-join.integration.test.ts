@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { toHostPort } from '../../../src/client/addresses.ts';
 import { fetchNodeIdentity } from '../../../src/client/node-identity.ts';
 import { startNode } from '../../../src/index.ts';
-import { checkIgnoredJoin } from '../../../src/node/join/ignored-join.ts';
+import { checkIgnoredJoin } from '../../../src/node/membership/ignored-join.ts';
 import { eventually } from '../../support/eventually.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';

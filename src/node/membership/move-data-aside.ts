@@ -3,8 +3,8 @@ import { requirePresent } from '../../lib/assert.ts';
 import type { HeldLock } from '../../raft/storage/lock.ts';
 import { replaceNodeFiles } from '../../raft/storage/replace-files.ts';
 import { lockDataDirectory } from '../data-directory.ts';
-import { forgetAddition } from '../join/join-mark.ts';
 import { type StartupSettings, saveStartupSettings } from '../startup-settings.ts';
+import { forgetAddition } from './join-mark.ts';
 
 export interface MoveAsideOptions {
   /** New startup settings to save in place of the existing ones. */

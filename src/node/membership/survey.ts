@@ -9,8 +9,8 @@ import { PEER_RESPONSE_BYTES_MAX, PEER_TIMEOUT_MS } from '../../lib/limits.ts';
 import { HttpAgents } from '../../net/http/agents.ts';
 import { HEADERS, PATHS } from '../../net/http/paths.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
-import type { FoundLeader, Wait } from '../join/decide-step.ts';
 import { type Answer, chooseLeader, groupByCluster, type Seeds, type SeenCluster, type Volume } from './decide.ts';
+import type { FoundLeader, Wait } from './decide-step.ts';
 
 export async function fetchAnswers(
   seeds: Seeds,

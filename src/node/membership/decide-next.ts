@@ -1,8 +1,8 @@
 // What a node does after a run has ended. No I/O.
 
-import type { RaftError } from '../lib/errors.ts';
-import type { Seeds } from './auto-join/decide.ts';
-import type { Obstacle } from './join/decide-step.ts';
+import type { RaftError } from '../../lib/errors.ts';
+import type { Seeds } from './decide.ts';
+import type { Obstacle } from './decide-step.ts';
 
 /** If the data is damaged again this soon after a recovery, the node stops: another copy would not help. */
 const RECOVERY_INTERVAL_MS_MIN = 600_000;

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { parsePeers } from '../../../src/client/addresses.ts';
+import { checkClusterId, toClusterId } from '../../../src/node/cluster-id.ts';
 import {
   type Answer,
   chooseLeader,
@@ -7,8 +8,7 @@ import {
   decideRejoin,
   formatOffer,
   type Volume,
-} from '../../../src/node/auto-join/decide.ts';
-import { checkClusterId, toClusterId } from '../../../src/node/cluster-id.ts';
+} from '../../../src/node/membership/decide.ts';
 import { member, statusOf } from '../../cli/statuses.ts';
 
 const PEERS = parsePeers('1=http://n1:1,2=http://n2:1,3=http://n3:1');

@@ -1,6 +1,11 @@
 import { describe, expect, it } from 'vitest';
 import type { ConfigurationStatus, MemberStatus } from '../../../src/client/protocol/schema.ts';
-import { decideJoinStep, findPendingJoin, type JoinState, type OwnStatus } from '../../../src/node/join/decide-step.ts';
+import {
+  decideJoinStep,
+  findPendingJoin,
+  type JoinState,
+  type OwnStatus,
+} from '../../../src/node/membership/decide-step.ts';
 import { member } from '../../cli/statuses.ts';
 
 const LEARNER = { part: 'learner' } as const;

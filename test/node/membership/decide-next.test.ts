@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { RaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
-import { decideNext, type RunEnd } from '../../src/node/decide-next.ts';
+import { RaftError, type RaftErrorCode } from '../../../src/lib/errors.ts';
+import { decideNext, type RunEnd } from '../../../src/node/membership/decide-next.ts';
 
 const NEVER = Number.POSITIVE_INFINITY;
 const failWith = (code: RaftErrorCode) => ({ error: new RaftError(code, 'It failed.') });

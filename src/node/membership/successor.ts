@@ -10,8 +10,8 @@ import type { Credentials } from '../../net/tls/credentials.ts';
 import { listAllMembers } from '../../raft/model/configuration.ts';
 import type { LocalIdentity, OpenedStore } from '../../raft/ports.ts';
 import type { StartupSettings } from '../startup-settings.ts';
-import type { WaitReason } from '../wait-reason.ts';
 import { listOtherUrls } from './find-cluster.ts';
+import type { WaitReason } from './wait-reason.ts';
 
 const POLL_MS = 1_000;
 

@@ -1,9 +1,9 @@
 import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { eraseToken, loadToken } from '../../../src/node/auto-join/bootstrap-token.ts';
 import { openDataDisk } from '../../../src/node/data-directory.ts';
-import { moveDataAside } from '../../../src/node/recovery/move-data-aside.ts';
+import { eraseToken, loadToken } from '../../../src/node/membership/bootstrap-token.ts';
+import { moveDataAside } from '../../../src/node/membership/move-data-aside.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 it('a volume keeps its own token across restarts, and gets no other once it is erased', async () => {

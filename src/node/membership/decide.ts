@@ -8,7 +8,7 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import { compareNodeIds } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
 import { digestPeers, toClusterId } from '../cluster-id.ts';
-import { type FoundLeader, findMember, type Wait } from '../join/decide-step.ts';
+import { type FoundLeader, findMember, type Wait } from './decide-step.ts';
 
 export interface Seeds {
   /** The initial members, sorted by id. */

@@ -1,8 +1,8 @@
 import { crc32 } from 'node:zlib';
 import { expect, it } from 'vitest';
-import { encodeUtf8 } from '../../src/lib/bytes.ts';
-import { type ClusterHistory, type Comparison, compareHistory } from '../../src/node/recovery/compare-history.ts';
-import { logIndex, term } from '../../src/raft/model/brands.ts';
+import { encodeUtf8 } from '../../../src/lib/bytes.ts';
+import { type ClusterHistory, type Comparison, compareHistory } from '../../../src/node/membership/compare-history.ts';
+import { logIndex, term } from '../../../src/raft/model/brands.ts';
 
 /** A word is an entry: its term, then a letter for a write, or `?` if it is damaged. `]` ends the snapshot. */
 function parseLog(text: string) {

@@ -5,17 +5,13 @@ import { REMOVED_REASON } from '../../client/protocol/schema.ts';
 import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts';
 import { sleep } from '../../lib/sys/sleep.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
-import { decideRejoin, type Seeds, type Volume } from '../auto-join/decide.ts';
-import { findLeader } from '../auto-join/survey.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../data-directory.ts';
-import type { RejoinCause } from '../decide-next.ts';
-import { findMember, isRemovalFinal, type Wait } from '../join/decide-step.ts';
-import { describeFailedAttempt } from '../join/join-cluster.ts';
-import { readAddedAt } from '../join/join-mark.ts';
-import { requireDenyFileToJoin } from '../join/require-deny-file.ts';
 import { type Life, type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { upgradeScheme } from '../own-address.ts';
 import { readStartupSettings } from '../startup-settings.ts';
+import { decideRejoin, type Seeds, type Volume } from './decide.ts';
+import type { RejoinCause } from './decide-next.ts';
+import { findMember, isRemovalFinal, type Wait } from './decide-step.ts';
 import {
   type FoundCluster,
   findClusterToRejoin,
@@ -24,8 +20,12 @@ import {
   type RecordedPeers,
   readRecordedPeers,
 } from './find-cluster.ts';
+import { describeFailedAttempt } from './join-cluster.ts';
+import { readAddedAt } from './join-mark.ts';
 import { describeMissingWrites } from './missing-writes.ts';
 import { prepareRejoin } from './rejoin.ts';
+import { requireDenyFileToJoin } from './require-deny-file.ts';
+import { findLeader } from './survey.ts';
 
 const POLL_MS = 250;
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { RaftError, type RaftErrorCode } from '../../src/lib/errors.ts';
-import { createReplacementError } from '../../src/node/recovery/wait-to-rejoin.ts';
+import { RaftError, type RaftErrorCode } from '../../../src/lib/errors.ts';
+import { createReplacementError } from '../../../src/node/membership/wait-to-rejoin.ts';
 
 const REPAIR = 'raft log repair data';
 const PLAN = expect.stringMatching(/^If .*: raft recover plan data OTHER-DIRS /);

@@ -1,4 +1,4 @@
-import type { Logger } from '../lib/logger.ts';
+import type { Logger } from '../../lib/logger.ts';
 
 /** Why a node is not ready, for `/readyz`, `raft status`, `node.ready()` and the log. */
 export class WaitReason {

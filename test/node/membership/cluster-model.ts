@@ -3,6 +3,7 @@
 
 import { parsePeers } from '../../../src/client/addresses.ts';
 import type { MemberStatus } from '../../../src/client/protocol/schema.ts';
+import { hasBootstrappedBoth } from '../../../src/node/cluster-id.ts';
 import {
   type Answer,
   chooseLeader,
@@ -11,8 +12,7 @@ import {
   formatOffer,
   groupByCluster,
   type Volume,
-} from '../../../src/node/auto-join/decide.ts';
-import { hasBootstrappedBoth } from '../../../src/node/cluster-id.ts';
+} from '../../../src/node/membership/decide.ts';
 import {
   chooseRejoinSuffrage,
   decideJoinStep,
@@ -20,7 +20,7 @@ import {
   isRemovalFinal,
   type JoinOptions,
   type JoinSuffrage,
-} from '../../../src/node/join/decide-step.ts';
+} from '../../../src/node/membership/decide-step.ts';
 import { member, statusOf } from '../../cli/statuses.ts';
 
 /** The limits that the manual lists, in docs/guides/deploy.md and in decisions 28 and 30. */

@@ -10,10 +10,8 @@ import { sleep } from '../../lib/sys/sleep.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import type { Server } from '../../raft/server.ts';
-import type { Seeds } from '../auto-join/decide.ts';
-import { findLeader } from '../auto-join/survey.ts';
 import { skipOwnAddresses } from '../host-addresses.ts';
-import type { WaitReason } from '../wait-reason.ts';
+import type { Seeds } from './decide.ts';
 import {
   decideJoinStep,
   isRemovalFinal,
@@ -22,6 +20,8 @@ import {
   type Obstacle,
   type Wait,
 } from './decide-step.ts';
+import { findLeader } from './survey.ts';
+import type { WaitReason } from './wait-reason.ts';
 
 const POLL_MS = 250;
 
