@@ -5,6 +5,7 @@ import { RaftError, toRaftError } from '../lib/errors.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import { lockDataDirectory } from './data-directory.ts';
 import { bootstrapIfEmpty } from './membership/bootstrap.ts';
+import { joinsAutomatically } from './membership/decide.ts';
 import { decideNext, type RunEnd } from './membership/decide-next.ts';
 import type { Obstacle } from './membership/decide-step.ts';
 import { SupersededError, stayOut } from './membership/successor.ts';
@@ -47,7 +48,7 @@ async function alternate(life: Life): Promise<RaftError | null> {
   let recoveredAtMs = Number.NEGATIVE_INFINITY;
   let start = await prepareFirstStart(life);
   // Under `--auto-join`, a requested stop is clean even if the start has failed meanwhile.
-  const isStopping = () => life.seeds !== undefined && life.signal.aborted;
+  const isStopping = () => joinsAutomatically(life.seeds) && life.signal.aborted;
   while (start !== undefined && !isStopping()) {
     const end = await runOnce(life, start);
     if (isStopping()) break;
@@ -73,7 +74,7 @@ async function alternate(life: Life): Promise<RaftError | null> {
 async function prepareFirstStart(life: Life): Promise<Start | undefined> {
   const { peers = [], bootstrapsByToken } = life.options;
   const seeds = life.seeds ?? (bootstrapsByToken ? { peers, services: [], isExact: true } : undefined);
-  if (seeds === undefined) return {};
+  if (!joinsAutomatically(seeds)) return {};
   return await serveWhileWaiting(life, async (node) => {
     const result = await bootstrapIfEmpty(life, seeds, node);
     if (result === 'stopped') return undefined;
@@ -100,7 +101,7 @@ async function runOnce(life: Life, start: Start): Promise<RunEnd> {
     void node.misjoined.then((error) => error && resolve({ error }));
     node.joined.catch((error: unknown) => resolve({ error: toRaftError(error) }));
     // This rejects only if the node stops, and `stopped` then has the reason.
-    if (seeds !== undefined) waitForObstacle(node).then((obstacle) => resolve({ obstacle }), ignoreError);
+    if (joinsAutomatically(seeds)) waitForObstacle(node).then((obstacle) => resolve({ obstacle }), ignoreError);
   });
   unsubscribe();
   // A node whose join was rejected is still running.

@@ -10,7 +10,7 @@ import { openDataDirectory } from '../data-directory.ts';
 import type { Life } from '../open-node.ts';
 import type { WaitingNode } from '../waiting-node.ts';
 import { eraseToken, hasUnusedToken, loadToken, requireBlankVolume, saveRoster } from './bootstrap-token.ts';
-import { decideBootstrap, formatOffer, type Seeds } from './decide.ts';
+import { decideBootstrap, formatOffer, joinsAutomatically, type Seeds } from './decide.ts';
 import { fetchAnswers } from './survey.ts';
 
 const POLL_MS_MIN = 25;
@@ -45,7 +45,7 @@ async function hasData(disk: Disk): Promise<boolean> {
 async function waitToBootstrap(life: Life, seeds: Seeds, node: WaitingNode): Promise<void> {
   const { disk, lock, tls, signal, waitReason } = life;
   const { id, name, clusterId: chosenId, dataDir: directory, logger } = life.options;
-  await requireBlankVolume(directory, /* allowsOtherFiles */ life.seeds === undefined);
+  await requireBlankVolume(directory, /* allowsOtherFiles */ !joinsAutomatically(life.seeds));
   const token = await loadToken(disk);
   if (token === undefined) return;
   const self = { id, peers: seeds.peers, chosenId, token };

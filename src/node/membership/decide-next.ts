@@ -1,7 +1,7 @@
 // What a node does after a run has ended. No I/O.
 
 import type { RaftError } from '../../lib/errors.ts';
-import type { Seeds } from './decide.ts';
+import { joinsAutomatically, type Seeds } from './decide.ts';
 import type { Obstacle } from './decide-step.ts';
 
 /** If the data is damaged again this soon after a recovery, the node stops: another copy would not help. */
@@ -39,7 +39,7 @@ export function decideNext({ error, obstacle }: RunEnd, policy: Policy, sinceRec
     if (policy.keepsDamagedData || sinceRecoveryMs < RECOVERY_INTERVAL_MS_MIN) return { type: 'exit', error };
     return { type: 'rejoin', state: 'damaged', error };
   }
-  if (policy.seeds === undefined) return { type: 'exit', error };
+  if (!joinsAutomatically(policy.seeds)) return { type: 'exit', error };
   // A supervisor would restart a node that exits. The next run waits until an admin adds the node again.
   if (error?.code === 'removed') return { type: 'restart' };
   if (obstacle === undefined) return { type: 'exit', error };

@@ -20,6 +20,14 @@ export interface Seeds {
 }
 
 /**
+ * Whether a node looks for its cluster at seeds, and never gives up. True under `--auto-join`. An empty node with
+ * several `--peers` also gets seeds, but only until its first run: see `prepareFirstStart`.
+ */
+export function joinsAutomatically(seeds: Seeds | undefined): seeds is Seeds {
+  return seeds !== undefined;
+}
+
+/**
  * What an address answered. `problem` completes a sentence that starts with the address. A `roster` is the digest of an
  * offer, followed by the tokens of all initial members.
  */

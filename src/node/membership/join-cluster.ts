@@ -11,7 +11,7 @@ import { suggest } from '../../lib/text/suggestion.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import type { Server } from '../../raft/server.ts';
 import { skipOwnAddresses } from '../host-addresses.ts';
-import type { Seeds } from './decide.ts';
+import { joinsAutomatically, type Seeds } from './decide.ts';
 import {
   decideJoinStep,
   isRemovalFinal,
@@ -95,7 +95,7 @@ export class ClusterJoin {
         if (server.isRunning) waitReason.report(result.reason, 'info', result.advice);
       } catch (thrown) {
         const { code, message } = toRaftError(thrown);
-        if (!server.isRunning || (seeds === undefined && !TRANSIENT_CODES.has(code))) throw thrown;
+        if (!server.isRunning || (!joinsAutomatically(seeds) && !TRANSIENT_CODES.has(code))) throw thrown;
         const isConflict = code === 'change-in-progress' || code === 'answered-no';
         waitReason.report(describeFailedAttempt(message), isConflict ? 'info' : 'warn');
       }
@@ -125,7 +125,7 @@ export class ClusterJoin {
           logger.info(`this node is now a ${step.suffrage} (configuration ${leader.configuration.index})`);
         return undefined;
       default:
-        if (seeds === undefined) return this.#leaveToOperator(step, leader);
+        if (!joinsAutomatically(seeds)) return this.#leaveToOperator(step, leader);
         if (step.type !== 'removed' || !isRemovalFinal(this.#hasSavedJoin, this.#addedAt)) return step;
         await sleep(REMOVED_POLL_MS, this.#stopController.signal);
         return { type: 'wait', reason: REMOVED_REASON, advice: this.#adviseRemovedNode(leader) };
@@ -142,7 +142,7 @@ export class ClusterJoin {
     const own = server.status();
     if (isReady && own.lastApplied >= (this.#addedAt ?? 0)) return { type: 'leader', status: own };
     const volume = { ...identity, id: server.id, dataDir, state: 'running' } as const;
-    if (seeds !== undefined) return await findLeader(volume, seeds, credentials, [...servers, ...listUrls(own)]);
+    if (joinsAutomatically(seeds)) return await findLeader(volume, seeds, credentials, [...servers, ...listUrls(own)]);
     using client = await this.#connect(own);
     const { url } = await client.leader({ signal: this.#stopController.signal });
     return { type: 'leader', status: await client.status(url) };

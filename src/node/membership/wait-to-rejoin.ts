@@ -9,7 +9,7 @@ import { hasNoNodeFiles, readNodeIdentity } from '../data-directory.ts';
 import { type Life, type NodeOptions, toStartupSettings } from '../open-node.ts';
 import { upgradeScheme } from '../own-address.ts';
 import { readStartupSettings } from '../startup-settings.ts';
-import { decideRejoin, type Seeds, type Volume } from './decide.ts';
+import { decideRejoin, joinsAutomatically, type Seeds, type Volume } from './decide.ts';
 import type { RejoinCause } from './decide-next.ts';
 import { findMember, isRemovalFinal, type Wait } from './decide-step.ts';
 import {
@@ -57,19 +57,19 @@ export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Star
   const clusterId = cause.state === 'empty' ? options.clusterId : recorded.clusterId;
   const volume = { id, dataDir, state: cause.state, clusterId, incarnation };
   if (damage !== undefined) {
-    if (seeds === undefined && !(await canCopyFromPeers(options, recorded))) throw damage;
+    if (!joinsAutomatically(seeds) && !(await canCopyFromPeers(options, recorded))) throw damage;
     waitReason.text = DAMAGE_REASON;
     await lock.update({ waits: DAMAGE_REASON });
     logger.warn(`${damage.message} This node will copy the data from the other nodes again.`);
   }
-  if (seeds !== undefined) life.onWaiting?.(waitReason);
+  if (joinsAutomatically(seeds)) life.onWaiting?.(waitReason);
   const deadlineAtMs = performance.now() + LEADER_WAIT_MS;
   for (; !signal.aborted; await sleep(POLL_MS, signal)) {
     await lock.requireHeld();
     try {
-      const plan = await (seeds === undefined
-        ? planFromData(life, recorded)
-        : planFromSeeds(life, seeds, volume, recorded));
+      const plan = await (joinsAutomatically(seeds)
+        ? planFromSeeds(life, seeds, volume, recorded)
+        : planFromData(life, recorded));
       if (plan.type === 'wait') {
         waitReason.report(plan.reason, 'info', plan.advice);
         continue;
@@ -77,7 +77,7 @@ export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Star
       if (await wasRemovedByAdmin(life, volume, plan)) {
         const rejoin = suggest('node rejoin', [{ 'data-dir': dataDir, server: plan.leader.leaderUrl ?? 'URL' }]);
         const advice = `If it should be a member again: ${rejoin}`;
-        if (seeds === undefined)
+        if (!joinsAutomatically(seeds))
           throw new RaftError('removed', 'This node was removed from the cluster.', { suggestions: [advice] });
         waitReason.report(REMOVED_REASON, 'warn', advice);
         continue;
@@ -90,7 +90,7 @@ export async function waitToRejoin(life: Life, cause: RejoinCause): Promise<Star
       const error = toRaftError(thrown);
       // `unsupported` means that the leader refuses this node for good, so a retry cannot help.
       const isHopeless = performance.now() > deadlineAtMs || error.code === 'unsupported';
-      if (seeds === undefined && damage !== undefined && isHopeless)
+      if (!joinsAutomatically(seeds) && damage !== undefined && isHopeless)
         throw createReplacementError(damage, error, options);
       waitReason.report(`${damage ? 'its data is damaged, and ' : ''}${describeFailedAttempt(error.message)}`);
     }
