@@ -1,13 +1,9 @@
 // The settings that all nodes of a local cluster share. One table says how to read, compare and pass on each.
 
-import type { EverySetting, StartupSettings } from '../../node/startup-settings.ts';
+import type { StartupSettings } from '../../node/startup-settings.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 
-/** These follow from the cluster's nodes and its state machine. */
-type DerivedKey = 'id' | 'name' | 'listen' | 'advertise' | 'join' | 'tls' | 'machine';
-/** A local cluster does not set these. */
-type UnusedKey = 'insecure' | 'denyFile' | 'heartbeatMs' | 'avoidsLeading';
-type SharedKey = keyof EverySetting<DerivedKey | UnusedKey>;
+type SharedKey = 'electionTimeoutMs' | 'allowedHosts';
 
 /** A setting is undefined if the user has not chosen it, or if the cluster is older than the setting. */
 export type ClusterSettings = { readonly [Key in SharedKey]?: StartupSettings[Key] | undefined };
