@@ -21,7 +21,7 @@ import { LOG_DIRECTORY, NODE_FILE, STAGING_DIRECTORY } from '../raft/storage/lay
 import { isLoopback, requireLoopback } from './host-addresses.ts';
 import type { NodeOptions } from './open-node.ts';
 import { chooseOwnUrl } from './own-address.ts';
-import type { EverySetting, StartupSettings } from './startup-settings.ts';
+import { SAVED_KEYS, type StartupSettings } from './startup-settings.ts';
 
 /** The resolved settings of a node. `advertise`, the URL at which peers reach it, may still be undefined. */
 type NodeSettings = StartupSettings & Pick<NodeOptions, 'peers' | 'bootstrapsByToken'>;
@@ -77,18 +77,20 @@ export function resolveNodeSettings(
     existsSync(joinPath(dataDir, path)),
   );
   if (isFirstStart && flags.tls?.acceptsPlain === false) rejectPlaintextUrls(flags, format);
+  // A setting that has no rule here keeps its saved value until it is given again.
+  const resumed: NodeFlags = Object.fromEntries(SAVED_KEYS.map((key) => [key, flags[key] ?? savedSettings?.[key]]));
   const settings = {
+    ...resumed,
     id,
-    name: flags.name ?? savedSettings?.name ?? `node-${id}`,
+    name: resumed.name ?? `node-${id}`,
     machine,
     listen,
     tls,
     insecure,
-    allowedHosts: flags.allowedHosts ?? savedSettings?.allowedHosts,
-    denyFile: resolveDenyFile(flags.denyFile ?? savedSettings?.denyFile, tls !== undefined, format),
+    denyFile: resolveDenyFile(resumed.denyFile, tls !== undefined, format),
     ...resolveTiming(flags, savedSettings, format),
-    avoidsLeading: (flags.avoidsLeading ?? savedSettings?.avoidsLeading) === true || undefined,
-  } satisfies EverySetting<'advertise' | 'join'>;
+    avoidsLeading: resumed.avoidsLeading === true || undefined,
+  };
   // `join` stays in the saved settings until the node has joined. Until then, it overrides `--peers`.
   const join = flags.join ?? savedSettings?.join;
   const getReachableUrl = () => selfUrl ?? deriveAdvertiseUrl(listen, tls !== undefined, format);

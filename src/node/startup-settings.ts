@@ -47,6 +47,39 @@ export type EverySetting<Except extends keyof StartupSettings = never, Value = u
   Value
 >;
 
+/**
+ * The part of a node that acts on each setting, in the order of the file. `openNode` passes `server` settings to the
+ * Raft server and `network` settings to `HttpNetwork`, and does not compile unless their options have that name. The
+ * `start` settings are read by name while the node starts.
+ */
+const SETTINGS = {
+  id: 'server',
+  name: 'server',
+  machine: 'network',
+  listen: 'start',
+  advertise: 'network',
+  join: 'start',
+  tls: 'start',
+  insecure: 'start',
+  allowedHosts: 'network',
+  denyFile: 'start',
+  electionTimeoutMs: 'start',
+  heartbeatMs: 'start',
+  avoidsLeading: 'server',
+} as const satisfies EverySetting<never, Part>;
+
+type Part = 'server' | 'network' | 'start';
+type Key = keyof typeof SETTINGS;
+export type KeyFor<P extends Part> = { [K in Key]: (typeof SETTINGS)[K] extends P ? K : never }[Key];
+
+export const SAVED_KEYS = Object.keys(SETTINGS) as readonly Key[];
+
+/** Extracts the options that are saved for the next start: all of them, or those for one part of the node. */
+export function toStartupSettings<P extends Part>(options: StartupSettings, part?: P) {
+  const keys = SAVED_KEYS.filter((key) => part === undefined || SETTINGS[key] === part);
+  return Object.fromEntries(keys.map((key) => [key, options[key]])) as Pick<StartupSettings, KeyFor<P>>;
+}
+
 /** Returns undefined if the file is missing or unreadable. Errors: `not-permitted`; `configuration` if damaged. */
 export async function readStartupSettings(directory: string): Promise<StartupSettings | undefined> {
   const path = join(directory, STARTUP_FILE);

@@ -6,9 +6,9 @@ import { RaftError, type RaftErrorCode, toRaftError } from '../../lib/errors.ts'
 import { sleep } from '../../lib/sys/sleep.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { hasNoNodeFiles, readNodeIdentity } from '../data-directory.ts';
-import { type Life, type NodeOptions, toStartupSettings } from '../open-node.ts';
+import type { Life, NodeOptions } from '../open-node.ts';
 import { upgradeScheme } from '../own-address.ts';
-import { readStartupSettings } from '../startup-settings.ts';
+import { readStartupSettings, toStartupSettings } from '../startup-settings.ts';
 import { decideRejoin, joinsAutomatically, type Seeds, type Volume } from './decide.ts';
 import type { RejoinCause } from './decide-next.ts';
 import { findMember, isRemovalFinal, type Wait } from './decide-step.ts';

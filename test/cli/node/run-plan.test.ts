@@ -1,8 +1,7 @@
 import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { planNodeRun, type RunFlags } from '../../../src/cli/node/run-plan.ts';
-import { toStartupSettings } from '../../../src/node/open-node.ts';
-import type { StartupSettings } from '../../../src/node/startup-settings.ts';
+import { type StartupSettings, toStartupSettings } from '../../../src/node/startup-settings.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 
 const id = nodeId('1');
@@ -67,8 +66,15 @@ it('--no-deny-file unsets the saved file', () => {
 });
 
 it('--avoid-leading is saved until --no-avoid-leading unsets it', () => {
-  const saved = toStartupSettings({ ...plan({ 'avoid-leading': true }), logger: console });
+  const saved = toStartupSettings(plan({ 'avoid-leading': true }));
   expect(plan({}).avoidsLeading).toBeUndefined();
   expect(plan({ 'avoid-leading': false }, saved).avoidsLeading).toBe(true);
   expect(plan({ 'no-avoid-leading': true }, saved).avoidsLeading).toBeUndefined();
+});
+
+it('saves only the settings, in the order of existing files', () => {
+  expect(Object.keys(toStartupSettings(plan({}))).join(' ')).toMatch(
+    /^id name machine listen advertise join tls insecure allowedHosts denyFile electionTimeoutMs heartbeatMs avoidsLeading\b/,
+  );
+  expect(toStartupSettings(plan({}))).not.toHaveProperty('dataDir');
 });
