@@ -15,8 +15,9 @@ import { READD_ADVICE } from '../../operate/local/names.ts';
 import { rotateOutputIfFull } from '../../operate/local/output.ts';
 import { LostDirectoryError } from '../../raft/storage/identity.ts';
 import { loadOptionalMachine } from '../flags/machine-flag.ts';
-import { planNodeRun, type RunFlags, toNodeFlags } from './run-plan.ts';
-import { OTHER_FLAGS_REASON, suggestJoinWithSettings, suggestReplacement } from './suggest-start.ts';
+import { type RunFlags, suggestJoinWithSettings, suggestReplacement, toNodeFlags } from './run-flags.ts';
+import { planNodeRun } from './run-plan.ts';
+import { OTHER_FLAGS_REASON } from './suggest-start.ts';
 import { checkTlsMismatch } from './tls-mismatch.ts';
 
 const STDOUT_FD = 1;

@@ -1,11 +1,8 @@
 import { resolve } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { planNodeRun, type RunFlags } from '../../../src/cli/node/run-plan.ts';
-import {
-  getNodeCertificatePath,
-  suggestReplacement,
-  suggestStartCommand,
-} from '../../../src/cli/node/suggest-start.ts';
+import { type RunFlags, suggestReplacement } from '../../../src/cli/node/run-flags.ts';
+import { planNodeRun } from '../../../src/cli/node/run-plan.ts';
+import { getNodeCertificatePath, suggestStartCommand } from '../../../src/cli/node/suggest-start.ts';
 import { checkTlsMismatch } from '../../../src/cli/node/tls-mismatch.ts';
 import { quoteShellArg } from '../../../src/lib/text/quote.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';

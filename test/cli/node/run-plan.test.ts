@@ -1,6 +1,7 @@
 import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
-import { planNodeRun, type RunFlags } from '../../../src/cli/node/run-plan.ts';
+import type { RunFlags } from '../../../src/cli/node/run-flags.ts';
+import { planNodeRun } from '../../../src/cli/node/run-plan.ts';
 import { type StartupSettings, toStartupSettings } from '../../../src/node/startup-settings.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 
