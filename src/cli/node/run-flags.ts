@@ -2,6 +2,7 @@
 
 import { resolve } from 'node:path';
 import * as Flags from '@oclif/core/flags';
+import type { InferredFlags } from '@oclif/core/interfaces';
 import {
   type HostPort,
   parseHostPort,
@@ -18,7 +19,6 @@ import { resolvePemPath } from '../../net/tls/pem.ts';
 import { checkClusterId } from '../../node/cluster-id.ts';
 import type { JoinOptions } from '../../node/membership/decide-step.ts';
 import { getDefaultHeartbeatMs, type NodeFlags } from '../../node/node-settings.ts';
-import type { NodeOptions } from '../../node/open-node.ts';
 import type { EverySetting } from '../../node/startup-settings.ts';
 import type { NodeId } from '../../raft/model/brands.ts';
 import type { PeerAddress } from '../../raft/model/configuration.ts';
@@ -172,25 +172,12 @@ export const RUN_FLAGS = {
     description: 'The file that standard output goes to. The node limits its size.',
   }),
   'network-file': Flags.string({ hidden: true, description: 'A file of network faults, for tests.' }),
-} satisfies Record<keyof RunFlags, unknown>;
+};
 
-type Optional<Name extends string, Value> = { readonly [Key in Name]?: Value | undefined };
+type ParsedFlags = InferredFlags<typeof RUN_FLAGS>;
 
 /** The parsed flags of `raft node run`. */
-export type RunFlags = { readonly 'data-dir': string } & Pick<
-  NodeFlags,
-  'id' | 'name' | 'listen' | 'advertise' | 'peers' | 'insecure'
-> &
-  Pick<NodeOptions, 'moved'> &
-  Optional<'forget-deny-list', NodeOptions['forgottenDenyLists']> &
-  Optional<'machine' | 'deny-file' | 'cluster-id' | 'output-file' | 'network-file', string> &
-  Optional<'join' | 'tls' | 'allowed-hosts', readonly string[]> &
-  Optional<'election-timeout-ms' | 'heartbeat-ms' | 'accept-replay', number> &
-  Optional<'auto-join' | 'learner' | 'standby' | 'established' | 'keep-damaged', boolean> &
-  Optional<'identity-from-hostname' | 'supervised', boolean> &
-  Optional<'avoid-leading' | 'no-avoid-leading' | 'no-deny-file' | 'no-quick-http', boolean> & {
-    readonly 'accept-plain': boolean;
-  };
+export type RunFlags = Partial<Omit<ParsedFlags, 'json'>> & Pick<ParsedFlags, 'data-dir' | 'accept-plain'>;
 
 export function toNodeFlags(flags: RunFlags, machine: string | undefined): NodeFlags {
   return {
