@@ -87,7 +87,7 @@ export function suggestUndo({ view, members }: Change, localNodes: readonly Know
   return `To undo this, run on the host of each removed node that has exited (${names}): ${rejoin}\nThen restore the member list: ${restore}`;
 }
 
-function listVoters({ leader }: ClusterView): readonly MemberStatus[] {
+export function listVoters({ leader }: ClusterView): readonly MemberStatus[] {
   return leader?.members.filter(({ part }) => part === 'voter' || part === 'leaving') ?? [];
 }
 

@@ -14,7 +14,7 @@ import { listMassRemoval, type MemberChange, selectChanges } from '../../raft/mo
 import type { Output } from '../io/output.ts';
 import { warning } from '../io/paragraph.ts';
 import { formatNames, listChanges } from './change-report.ts';
-import { listHealthyVoters } from './fault-tolerance.ts';
+import { listHealthyVoters, listVoters } from './fault-tolerance.ts';
 
 /** Throws `usage` if a bare loopback address would move a member. `bareIds` are those that were given without a name. */
 export function rejectLoopbackMove(view: ClusterView, members: Membership, bareIds: readonly string[]): void {
@@ -53,7 +53,7 @@ export function findMassRemoval(
   members: Membership,
   operands?: readonly string[],
 ): RaftError | undefined {
-  const removed = listMassRemoval(listHealthyVoters(view), members.voters);
+  const removed = listMassRemoval(listVoters(view), listHealthyVoters(view), members.voters);
   // No flag allows a cluster without voters.
   if (removed.length === 0 || members.voters.length === 0) return undefined;
   const areAllNew = selectChanges(listChanges(view, members), 'added').length === operands?.length;

@@ -67,11 +67,14 @@ function indexMembers({ voters, learners }: ComparedMembership) {
   return new Map([...toEntries(voters, 'voter'), ...toEntries(learners, 'learner')]);
 }
 
-/** Returns the `healthy` voters that `voters` leaves out if they are more than half of them, or else none. */
+/** Returns the healthy ones of the `current` voters that `voters` leaves out if they are more than half, or else none. */
 export function listMassRemoval<Voter extends { readonly id: string }>(
-  healthy: readonly Voter[],
+  current: readonly Voter[],
+  heard: readonly Voter[],
   voters: readonly { readonly id: string }[],
 ): readonly Voter[] {
+  // A leader that has not heard a majority is new or about to step down, and cannot tell who is healthy.
+  const healthy = 2 * heard.length > current.length ? heard : current;
   const removed = healthy.filter(({ id }) => voters.every((voter) => voter.id !== id));
   return 2 * removed.length > healthy.length ? removed : [];
 }

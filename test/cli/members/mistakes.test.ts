@@ -69,6 +69,10 @@ it.each([
   ['12345', '', '123', undefined],
   ['12345', '', '12', 'NODE'],
   ['12345', '45', '1', 'NODE'],
+  // A leader that has just been elected has not heard its followers yet.
+  ['12', '2', '2', undefined],
+  ['123', '23', '23', undefined],
+  ['123', '23', '1', 'NODE'],
 ])('voters %s with "%s" down are set to %s only if most healthy ones stay', (before, down, after, added) => {
   const view = createView(...[...before].map((id) => member(id, { isHeard: !down.includes(id) })));
   const refusal = findMassRemoval(view, toVoters(...[...after].map((id) => at(id))), [...after]);
