@@ -23,6 +23,8 @@ import {
   assertOneCluster,
   collectStatuses,
   findClientRejection,
+  isDown,
+  isWaitingNode,
   listAnsweringServers,
   type ServerReport,
 } from '../survey.ts';
@@ -88,13 +90,16 @@ export async function fetchClusterView(
 ): Promise<ClusterView> {
   const { credentials, localCluster, allowsRelay } = cluster;
   const [link, contactAtMs] = [cluster.choice?.link ?? new Link(), performance.now() + contactMs];
+  let hasSeenWaitingNode = false;
   const poll = async (usesRelays = allowsRelay) => {
     const reports = await fetchAllReports(cluster, link, contactAtMs - performance.now());
     const rejection = findClientRejection(reports);
     const relayed = usesRelays ? await fetchRelayedResponses(reports, { credentials, link }) : [];
     const found = buildClusterView([...reports.map(toStatusResponse), ...relayed], localCluster?.nodes ?? [], link);
     const view = { ...found, rejectionError: rejection?.error, isLocal: localCluster !== undefined, credentials };
-    return { view, isFinal: view.leader !== undefined || rejection?.isFinal === true };
+    hasSeenWaitingNode ||= reports.some(isWaitingNode);
+    const mayReturn = hasSeenWaitingNode && reports.every(isDown);
+    return { view, isFinal: view.leader !== undefined || (rejection?.isFinal === true && !mayReturn) };
   };
   const { view } = await repeatUntil(poll, ({ isFinal }) => isFinal, waitMs - LEADER_POLL_MS, LEADER_POLL_MS);
   if (waitMs === 0) return view;

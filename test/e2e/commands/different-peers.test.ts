@@ -24,6 +24,9 @@ it('new nodes wait while their --peers differ, and form their cluster once that 
 
   wrong.child.kill('SIGTERM');
   await wrong.ended;
+  // A node closes its port for a moment when it stops waiting, and a command that starts just then finds nobody.
+  const listens = right[0]?.line(/ listens on /);
   right.push(start('3', one, two, three));
+  await listens;
   expect(await raft(patient(put))).toMatchObject({ code: 0 });
 });
