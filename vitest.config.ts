@@ -26,7 +26,11 @@ export default defineConfig({
       defineProject('smoke', 1, { ...WITH_SERVERS, include: ['test/e2e/smoke.test.ts'] }),
       defineProject('unit', 1, {
         include: ['test/**/*.test.ts'],
-        exclude: ['test/{e2e,interop,kubernetes}/**', '**/*.{stress,integration}.test.ts'],
+        exclude: [
+          'test/{e2e,interop,kubernetes}/**',
+          'test/foreign/{e2e,interop}/**',
+          '**/*.{stress,integration}.test.ts',
+        ],
         setupFiles: ['test/support/forbid-servers.ts'],
       }),
       defineProject('stress', 2, { include: ['test/**/*.stress.test.ts'] }),
@@ -34,10 +38,10 @@ export default defineConfig({
       defineProject('load', 4, { ...WITH_SERVERS, include: ['test/e2e/load/**/*.test.ts'], maxWorkers: 1 }),
       defineProject('e2e', 5, {
         ...WITH_SERVERS,
-        include: ['test/e2e/**/*.test.ts'],
+        include: ['test/{e2e,foreign/e2e}/**/*.test.ts'],
         exclude: ['test/e2e/smoke.test.ts', 'test/e2e/load/**'],
       }),
-      defineProject('interop', 6, { ...WITH_SERVERS, include: ['test/interop/**/*.test.ts'] }),
+      defineProject('interop', 6, { ...WITH_SERVERS, include: ['test/{interop,foreign/interop}/**/*.test.ts'] }),
       // Only `.ci/check-kubernetes` has the cluster that this project needs.
       ...(process.env.TEST_CLUSTER_DIR === undefined
         ? []
