@@ -113,17 +113,3 @@ it('no suggestion forces a change of members, or has a placeholder that could be
     calls.map((call) => call.getText()).filter((text) => /'config .*force:|'command', \['TEXT/s.test(text)),
   ).toEqual([]);
 });
-
-// An interactive zsh has no comments: an apostrophe would swallow the next command, and text after `;` would run.
-it.for(['foreign/etcd/startup', 'foreign/hashicorp/startup'])(
-  'the comments in the recovery steps of %s have no shell syntax',
-  (directory) => {
-    const comments = readdirSync(join(SOURCES, directory)).flatMap((name) => {
-      const text = readFileSync(join(SOURCES, directory, name), 'utf8').replaceAll(/\$\{.*?\}/g, UNKNOWN);
-      return Array.from(text.matchAll(/(['"`])(?:(?!\1).)*?(# .*?)\1/g), (match) => match[2] ?? '');
-    });
-
-    expect(comments.length).toBeGreaterThan(10);
-    expect(comments.filter((comment) => /['"`;&|<>()*?!]/.test(comment.replaceAll(/"[^"]*"/g, '')))).toEqual([]);
-  },
-);

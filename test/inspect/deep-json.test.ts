@@ -1,8 +1,5 @@
 import { expect, it } from 'vitest';
-import { formatObject } from '../../src/foreign/etcd/etcd-text.ts';
-import { decodeObjectMetadata } from '../../src/foreign/kubernetes/find-writer.ts';
 import { renderValueLines } from '../../src/inspect/log/entry/preview.ts';
-import { encodeUtf8 } from '../../src/lib/bytes.ts';
 
 const nest = (depth: number) => '['.repeat(depth) + ']'.repeat(depth);
 const DEEP = nest(20_000);
@@ -11,19 +8,4 @@ it('indents JSON of up to 200 levels, and shows deeper JSON as plain text', () =
   expect(renderValueLines(nest(200))).toHaveLength(399);
   expect(renderValueLines(nest(201))).toEqual([nest(201)]);
   expect(renderValueLines(`{"a":1,"b":${DEEP}}`)).toEqual([`{"a":1,"b":${DEEP}}`]);
-});
-
-it.each([`"apiVersion":"v1","spec":${DEEP}`, `"apiVersion":${DEEP},"spec":{"apiVersion":"v1"}`])(
-  'leaves a deeply nested Kubernetes object as text (%#)',
-  (fields) => {
-    const value = encodeUtf8(`{"spec":{"apiVersion":"v1"},"kind":"A","metadata":{},${fields}}`);
-
-    expect(formatObject(value, '/registry/example.com/as/a') ?? '').not.toContain('kind: A');
-  },
-);
-
-it('finds the manager of deeply nested fields', () => {
-  const value = encodeUtf8(`{"metadata":{"managedFields":[{"manager":"helm","fieldsV1":${DEEP}}]}}`);
-
-  expect(decodeObjectMetadata(value)?.entries).toMatchObject([{ manager: 'helm', fieldsBytes: 0 }]);
 });

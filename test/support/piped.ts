@@ -12,10 +12,8 @@ import * as stats from '../../src/cli/log/stats-lines.ts';
 import * as config from '../../src/cli/members/config-report.ts';
 import * as tolerance from '../../src/cli/members/fault-tolerance.ts';
 import * as chaos from '../../src/cli/trials/chaos-report.ts';
-import * as salvage from '../../src/foreign/etcd/cli/salvage-lines.ts';
-import * as undelete from '../../src/foreign/etcd/cli/undelete-lines.ts';
 
-function pipe<Args extends unknown[]>(render: (...args: Args) => Output) {
+export function pipe<Args extends unknown[]>(render: (...args: Args) => Output) {
   return (...args: Args) => renderOutput(render(...args));
 }
 
@@ -30,10 +28,8 @@ export const renderConfigReport = pipe(config.renderConfigReport);
 export const renderDiffSummary = pipe(diff.renderDiffSummary);
 export const renderFailure = (each: failure.Failure) => `${renderOutput(failure.renderFailure(each))}\n`;
 export const renderLogStats = pipe(stats.renderLogStats);
-export const renderPlan = pipe(undelete.renderPlan);
 export const renderRecoveryPlan = pipe(recovery.renderRecoveryPlan);
 export const renderRepairPlan = pipe(repair.renderRepairPlan);
-export const renderSalvage = pipe(salvage.renderSalvage);
 export const renderSpaceReport = pipe(stats.renderSpaceReport);
 export const renderStateFileReport = pipe(log.renderStateFileReport);
 export const renderTable = pipe(table);

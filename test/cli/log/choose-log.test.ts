@@ -1,17 +1,7 @@
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
-import { chooseInstalledLog, chooseLog, listLogs } from '../../../src/cli/log/choose-log.ts';
-import { createCluster } from '../../../src/operate/local/cluster-file.ts';
-
-async function createClusterDirectory(): Promise<{ parent: string; dir: string }> {
-  const parent = await mkdtemp(join(tmpdir(), 'raft-choose-log-'));
-  onTestFinished(() => rm(parent, { recursive: true, force: true }));
-  const dir = join(parent, 'cluster');
-  await createCluster(dir, { machine: 'kv', ports: [7600, 7601] });
-  return { parent, dir };
-}
+import { expect, it } from 'vitest';
+import { chooseLog, listLogs } from '../../../src/cli/log/choose-log.ts';
+import { createClusterDirectory } from './cluster-directory.ts';
 
 it('chooses a node for a missing argument or a cluster directory, and says which', async () => {
   const { dir } = await createClusterDirectory();
@@ -42,25 +32,4 @@ it('looks nowhere else if --dir has no cluster', async () => {
     code: 'usage',
     message: `There is no cluster in ${parent}.`,
   });
-});
-
-it("chooses etcd's log for a command that reads no other, on a host that also runs Vault", async () => {
-  const { parent: root } = await createClusterDirectory();
-  for (const path of ['var/lib/etcd/default/member', 'opt/vault/data/raft'])
-    await mkdir(join(root, path), { recursive: true });
-  const wasTTY = process.stdout.isTTY;
-  process.stdout.isTTY = true;
-  onTestFinished(() => {
-    process.stdout.isTTY = wasTTY;
-  });
-  const request = { command: 'log undelete' as const, flags: {}, note: () => {} };
-
-  expect(await chooseInstalledLog({ ...request, program: 'etcd' }, root)).toBe(join(root, 'var/lib/etcd/default'));
-  await expect(chooseInstalledLog({ ...request, program: 'raft' }, root)).rejects.toMatchObject({
-    code: 'usage',
-    suggestions: [/^raft log verify .*etcd/, /^raft log verify .*vault/, /^Name a log/].map((each) =>
-      expect.stringMatching(each),
-    ),
-  });
-  await expect(chooseInstalledLog(request, root)).rejects.toThrow('several logs');
 });

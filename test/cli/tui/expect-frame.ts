@@ -6,9 +6,9 @@ import { expect } from 'vitest';
 const IS_REWRITING = process.env.UPDATE_FRAMES === '1';
 if (IS_REWRITING && process.env.CI !== undefined) throw new Error('Frames are not rewritten in CI');
 
-/** Compares a frame with the golden one of that name in `frames`. */
-export function expectFrame(name: string, frame: string): void {
-  const path = join(import.meta.dirname, 'frames', `${name}.txt`);
+/** Compares a frame with the golden one of that name in the folder `frames` of `directory`. */
+export function expectFrame(name: string, frame: string, directory = import.meta.dirname): void {
+  const path = join(directory, 'frames', `${name}.txt`);
   if (IS_REWRITING) writeFileSync(path, `${frame}\n`);
   expect(`${frame}\n`, `frames/${name}.txt, which UPDATE_FRAMES=1 rewrites`).toBe(readFileSync(path, 'utf8'));
 }

@@ -1,30 +1,11 @@
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { expect, it } from 'vitest';
 import { FRAME_HEADER_BYTES } from '../../../src/logfmt/frame.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { writeNode } from '../../support/node-files.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { TestCluster } from './cluster-runner.ts';
-import { inspect, RESTORED } from './inspect-terminal.ts';
-import { raft } from './runner.ts';
-
-const ETCD = ['m1', 'm3'].map((name) => fixturePath(`etcd/overwritten/${name}`));
-
-it('opens at the first conflict, opens one log alone at that entry, and returns', async () => {
-  const [first = '', ...others] = ETCD;
-  const terminal = inspect(first, others, { env: { NO_COLOR: '1' } });
-  await terminal.shows(/> +66 +6 +\[!5 \].*lost\/really-1/s);
-  expect(terminal.raw).not.toContain('8;5;');
-  terminal.type('\r');
-  await terminal.shows(/Entry 66, term 5.*not known to be committed/s);
-  terminal.type('q');
-  await terminal.shows(/2 logs/);
-  terminal.type('n');
-  await terminal.shows(/Entry 69 .*not in m3/s);
-  terminal.type('q');
-  expect(await terminal.left()).toMatchObject({ code: 0, ...RESTORED });
-});
+import { inspect } from './inspect-terminal.ts';
 
 it('follows an entry to a follower, and moves the line when it is committed', async () => {
   const parent = { path: temporaryDirectory() };
@@ -118,25 +99,6 @@ it('names a followed leader, and says when it is deposed, killed and restarted',
   await Promise.all([local.shows(/\(not running\)/), remote.shows(/\(not answering\)/)]);
   await cluster.do('cluster start node1');
   await bothShow(/╭ node1 .*\(no longer the leader\)/);
-});
-
-it('prints the table without a terminal', async () => {
-  const { code, stdout } = await raft(['log', 'inspect', ...ETCD]);
-  expect(code).toBe(0);
-  expect(stdout).toMatch(/^ +66 +6 +!5 +noop .*lost\/really-1/m);
-});
-
-it.each([
-  [[...ETCD, '--json'], 2, /no JSON output.*raft log diff .* --entries --json/s],
-  [[...ETCD, '--from', '3'], 2, /--from works only with a single log/],
-  [[...ETCD, '--follow'], 2, /needs a terminal/],
-  [[...ETCD, '--all'], 2, /--all shows a whole cluster/],
-  [['--all'], 2, /There is no local cluster/],
-  [[...ETCD, fixturePath('etcd/deposed')], 78, /belongs to cluster .*, but .* belongs to cluster/],
-])('refuses, case %#', async (args, code, message) => {
-  const { stdout, stderr, ...ended } = await raft(['log', 'inspect', ...args], { cwd: temporaryDirectory() });
-  expect(stdout + stderr).toMatch(message);
-  expect(ended.code).toBe(code);
 });
 
 it('one log shows a damaged size before a large entry, and still answers keys', async () => {

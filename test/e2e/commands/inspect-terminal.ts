@@ -34,3 +34,10 @@ export const AT_DAMAGE = />.*!! .*bad checksum/;
 
 /** How a terminal is given back. */
 export const RESTORED = { isFirstScreen: true, isCursorShown: true, isCooked: true, isPasteBracketed: false } as const;
+
+/** What the terminal was asked to put on the clipboard. */
+export function copiedIn({ raw }: { readonly raw: string }): string | undefined {
+  // biome-ignore lint/suspicious/noControlCharactersInRegex: It is a control sequence.
+  const [, base64] = /\u001b\]52;c;([^\u0007]*)\u0007/.exec(raw) ?? [];
+  return base64 && Buffer.from(base64, 'base64').toString();
+}

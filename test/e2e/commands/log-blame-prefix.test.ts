@@ -1,11 +1,9 @@
-import { readFileSync, writeFileSync } from 'node:fs';
+import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { gunzipSync } from 'node:zlib';
 import { expect, it, onTestFinished } from 'vitest';
 import { createClient } from '../../../src/index.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf } from '../../inspect/entries.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { jsonLines, raft, startNode } from './runner.ts';
 
@@ -38,16 +36,6 @@ it('shows who changed a folder, from a directory and from a node', async () => {
   });
   expect((await raft(['log', 'blame', 'flag', dir])).stderr).not.toContain('--prefix');
   expect(await raft(['log', 'blame', 'a', dir, '--prefix', 'b'])).toMatchObject({ code: 2 });
-});
-
-it("finds Nomad's variables without their namespace, and says if --since cannot judge a change", async () => {
-  const file = join(temporaryDirectory(), 'raft.db');
-  writeFileSync(file, gunzipSync(readFileSync(fixturePath('nomad/full.db.gz'))));
-  const { stdout } = await raft(['log', 'blame', '--prefix', 'app/', file, '--json']);
-  expect(jsonLines(stdout)).toContainEqual(expect.objectContaining({ key: 'app/db', op: 'delete' }));
-
-  const { stderr } = await raft(['log', 'blame', '--prefix', 'app/', fixturePath('consul-kv'), '--since', '1h']);
-  expect(stderr).toMatch(/changes have no known time, and may be from before --since/);
 });
 
 it('prints the changes before damage, and mentions an audit log only for Kubernetes', async () => {

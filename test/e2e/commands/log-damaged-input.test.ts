@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { cpSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
@@ -9,20 +9,11 @@ import { raft } from './in-process.ts';
 import { jsonLines } from './runner.ts';
 
 const run = (...args: string[]) => raft(['log', ...args]);
-const zero = (bytes: Buffer) => bytes.fill(0);
-const cutTo = (length: number) => (bytes: Buffer) => bytes.subarray(0, length);
 
 function createFile(name: string, bytes: Uint8Array): string {
   const path = join(temporaryDirectory(), name);
   writeFileSync(path, bytes);
   return path;
-}
-
-function copyDamaged(fixture: string, file: string, damage: (bytes: Buffer) => Buffer): string {
-  const directory = temporaryDirectory();
-  cpSync(fixturePath(fixture), directory, { recursive: true });
-  writeFileSync(join(directory, file), damage(readFileSync(join(directory, file))));
-  return directory;
 }
 
 async function expectWarning(...args: string[]): Promise<void> {
@@ -43,28 +34,6 @@ it('log repair refuses a backup of zeros, but an unwritten log is sound', async 
   expect([code, ...jsonLines(stdout)]).toMatchObject([65, { verdict: 'refused' }]);
   const log = createFile('00000000000000000001.log', Buffer.alloc(9000));
   for (const command of ['repair', 'state']) expect(await run(command, log)).toMatchObject({ code: 0, stderr: '' });
-});
-
-it.each([0, 17_000])('an etcd database cut to %i bytes is noticed, although the log has every key', async (length) => {
-  const directory = copyDamaged('etcd/kubernetes', 'member/snap/db', cutTo(length));
-  for (const command of ['state', 'stats']) await expectWarning(command, directory);
-  expect(await run('state', directory, '--undecodable')).toMatchObject({ code: 65, stdout: '' });
-});
-
-it.each([
-  ['consul-kv', 'raft/snapshots/2-24-1798139973831/state.bin', zero],
-  ['vault/v1', 'vault.db', cutTo(28_000)],
-])('damage beside the log of %s gets a warning', async (fixture, file, damage) => {
-  const [directory, intact] = [copyDamaged(fixture, file, damage), fixturePath(fixture)];
-  for (const args of [['state'], ['stats'], ['diff', intact], ['diff', '--keys', intact]])
-    await expectWarning(...args, directory);
-});
-
-it.each([
-  ['consul-kv', 'raft/raft.db', cutTo(28_000)],
-  ['etcd/kubernetes', 'member/wal/0000000000000000-0000000000000000.wal', cutTo(4000)],
-])('log state warns if a saved state hides the damaged log of %s', async (fixture, file, damage) => {
-  await expectWarning('state', copyDamaged(fixture, file, damage));
 });
 
 it('a compacted log without an intact snapshot is damaged', async () => {

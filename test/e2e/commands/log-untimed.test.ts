@@ -4,18 +4,10 @@ import { expect, it } from 'vitest';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { encodePayload } from '../../../src/raft/model/entry.ts';
 import { entriesOf, NOOP } from '../../inspect/entries.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from './in-process.ts';
 
 const SINCE = ['--since', '2020-01-01T00:00:00Z'];
-
-it.each(['inspect', 'dump', 'export', 'stats'])('%s says that a log of Consul 1.7 has no times', async (command) => {
-  expect(await raft(['log', command, fixturePath('consul'), ...SINCE])).toMatchObject({
-    code: 0,
-    stderr: expect.stringContaining('No entry from index 66 to 101 has a timestamp'),
-  });
-});
 
 it('names the parts of a log that have no times, within the range of indexes', async () => {
   const log = join(temporaryDirectory(), 'upgraded.log');
@@ -49,7 +41,3 @@ it.each(['inspect', 'dump', 'export', 'stats'])(
     expect(await listNotes(...SINCE, '--kind', 'noop')).toBeNull();
   },
 );
-
-it('does not mention the first configuration of Nomad, which never has a time', async () => {
-  expect((await raft(['log', 'inspect', fixturePath('nomad-server'), '--secrets', ...SINCE])).stderr).toBe('');
-});

@@ -1,11 +1,9 @@
 import { spawn } from 'node:child_process';
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { gzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { eventually } from '../../support/eventually.ts';
 import { simulatePlatform } from '../../support/other-platform.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
@@ -41,13 +39,6 @@ async function startCluster(platform: 'darwin' | 'win32') {
 
 describe.each(['darwin', 'win32'] as const)('a temporary copy on %s', (platform) => {
   const createEnvironment = (temp: string) => ({ ...simulatePlatform(platform), TMPDIR: temp, TEMP: temp });
-
-  it('serves a packed pipe, and is removed', async () => {
-    const env = createEnvironment(temporaryDirectory());
-    const input = gzipSync(readFileSync(fixturePath('etcd/backup.db.zip')));
-    expect((await raft(['log', 'verify', '-'], { env, input })).stdout).toMatch(/^-: ok, revision 36/);
-    expect(readdirSync(env.TMPDIR)).toEqual([]);
-  });
 
   it('is removed after Ctrl-C', async () => {
     const env = createEnvironment(temporaryDirectory());

@@ -37,17 +37,6 @@ describe('a log from standard input (-)', () => {
     expect([code, stdout]).toEqual([0, expect.stringContaining('The logs agree')]);
   });
 
-  it('can also be a backup of Consul', async () => {
-    const backup = readFileSync(join(import.meta.dirname, '../../fixtures/backups/consul.snap'));
-    const whole = await raft(['log', 'verify', '-'], { input: backup });
-    expect(whole).toMatchObject({
-      code: 0,
-      stdout: expect.stringMatching(/^-: ok, program Consul, index 35/),
-    });
-    const cut = await raft(['log', 'verify', '-'], { input: backup.subarray(0, 4_000) });
-    expect(cut).toMatchObject({ code: 65, stdout: expect.stringContaining('it is truncated') });
-  });
-
   it('cannot be repaired or followed, which need its file', async () => {
     const [repair, follow] = await Promise.all([
       raft(['log', 'repair', '-'], { input }),

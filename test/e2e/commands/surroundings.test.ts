@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { fixturePath } from '../../logfmt/logs.ts';
@@ -54,19 +54,4 @@ it('starts a cluster at an absolute path from a deleted working directory, besid
   for (const name of ['.DS_Store', '.gitkeep']) writeFileSync(join(cluster.dir, name), '');
   const up = runInDeletedDirectory('cluster', 'up', '-n', '1', '--base-port', '0', '--detach', '--dir', cluster.dir);
   expect(up.status, up.stderr).toBe(0);
-});
-
-it('advises to replace a server only if its raft.db has pages of bbolt', async () => {
-  const path = join(temporaryDirectory(), 'raft.db');
-  const verify = async (bytes: string | Uint8Array) => {
-    writeFileSync(path, bytes);
-    return (await raft(['log', 'verify', path])).stdout;
-  };
-  const bolt = readFileSync(join(import.meta.dirname, '../../fixtures/raft-boltdb/nomad-jobs.db'));
-
-  const other = await verify('another store\n'.repeat(1_000));
-  expect(other).toContain('in another format');
-  expect(other).not.toMatch(/would not start|Remove it/);
-  expect(await verify(bolt.fill(0, 0, 8_192))).toContain('Remove it from its cluster');
-  expect(await verify(bolt.fill(0))).toContain('Remove it from its cluster');
 });

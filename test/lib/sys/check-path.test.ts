@@ -1,9 +1,9 @@
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Command } from '@oclif/core/command';
 import { expect, it } from 'vitest';
 import { checkDataDirectory, checkDestination } from '../../../src/lib/sys/check-path.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { parseAs } from './parse-as.ts';
 
 it.each([
   '~/data',
@@ -83,14 +83,6 @@ it.each(['./s3://bucket', 'C://data', 'backup-12:00', 'backups/nas:raft'])(
 );
 
 /** Parses `text` as the value of one argument or flag of the command in `src/commands/<file>.ts`. */
-async function parseAs(file: string, name: string, text: string): Promise<unknown> {
-  const path = join(import.meta.dirname, `../../../src/commands/${file}.ts`);
-  const exported: Partial<Command.Class>[] = Object.values(await import(path));
-  const { args, flags } = exported.find((each) => each.flags !== undefined) ?? {};
-  const input = args?.[name] ?? flags?.[name];
-  return input?.parse(text as never, {} as never, input as never);
-}
-
 it.each([
   ['backup/index', 'backup', 's3://'],
   ['snapshot/save', 'file', 'gs://'],
@@ -99,8 +91,6 @@ it.each([
   ['node/run', 'data-dir', 'nfs://'],
   ['tls/init', 'directory', 'git+ssh://'],
   ['log/export', 'output', 'https://'],
-  ['log/salvage', 'output', 'b2://'],
-  ['log/undelete', 'output', 'oss://'],
   ['top', 'record', 'sftp://'],
   ['top', 'html', 'ftp://'],
   ['chaos', 'history', 'smb://'],

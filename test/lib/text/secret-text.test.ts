@@ -1,39 +1,12 @@
-import { inspect } from 'node:util';
 import { expect, it } from 'vitest';
 import { maskArguments } from '../../../src/cli/secret-arguments.ts';
-import { readEncryptionConfig } from '../../../src/foreign/etcd/encryption/read-config.ts';
 import { Credentials, createClient, startNode } from '../../../src/index.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { expectNotRepeated, PEM, printError, SECRETS } from './secret-samples.ts';
 
-const BODY = 'MIGHAgEAMBMGByqGSM49AgEGCCqGSM49AwEHBG0wawIBAQQg/q7Lm4Zr9Tb3Vw8Y';
-const PEM = `-----BEGIN PRIVATE KEY-----\n${BODY}\n-----END PRIVATE KEY-----\n`;
-
-/** Returns the error as `console.error` prints it, with its stack and causes. */
-const printError = (action: () => unknown) => Promise.resolve().then(action).then(String, inspect);
-
-it.each([
-  PEM,
-  PEM.replaceAll('\n', '\\n'),
-  btoa(PEM),
-  btoa(`# ann\n${PEM}`.repeat(9)),
-  BODY,
-  'eyJhbGciOiJFUzI1NiJ9.eyJzdWIiOiJhbm4ifQ.q7Lm4Zr9',
-  'hvs.q7Lm4Zr9Tb3Vw8Yc5Kd1Nf6G',
-  '3f2b8c1e-7a4d-4e9b-b6c5-0d1e2f3a4b5c',
-  'q7Lm4Zr9Tb3/w8Yc5Kd1Nf6Gq7Lm4Zr9Tb3Vw8Yc5Kd=',
-  'hJw9MnWUb3DWimY/ItZJP6l5R6rfOE8e',
-  'keys:\n- name: one\n  secret: q7Lm4Zr9Tb3Vw8Yc',
-  '{"secret":"q7Lm4Zr9Tb3Vw8Yc"}',
-])('a secret in place of its path is not repeated (%#)', async (secret) => {
-  for (const read of [
-    () => new Credentials([secret]),
-    () => readEncryptionConfig(secret),
-    () => startNode({ dataDir: temporaryDirectory(), tls: secret }),
-  ]) {
-    const text = await printError(read);
-    expect(text).toContain('Expected the path of a file');
-    for (const part of secret.match(/\w{12}/g) ?? []) expect(text).not.toContain(part);
-  }
+it.each(SECRETS)('a secret in place of its path is not repeated (%#)', async (secret) => {
+  await expectNotRepeated(secret, () => new Credentials([secret]));
+  await expectNotRepeated(secret, () => startNode({ dataDir: temporaryDirectory(), tls: secret }));
 });
 
 it.each([

@@ -1,42 +1,16 @@
-import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:https';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
-import { beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { listCertificateRows } from '../../../src/cli/node/certificates.ts';
 import { sendHttpRequest } from '../../../src/client/transport/http-request.ts';
-import { MemberClient } from '../../../src/foreign/etcd/live/member-client.ts';
 import { HttpAgents } from '../../../src/net/http/agents.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import { readPem } from '../../../src/net/tls/pem.ts';
-import { requireProgram } from '../../support/programs.ts';
-import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { prepareOpenssl } from './openssl-keys.ts';
 
-const KEYS = { weak: 'rsa:1024', strong: 'ec -pkeyopt ec_paramgen_curve:P-256' };
-
-let directory: string;
-let openssl: string;
-
-beforeEach((context) => {
-  openssl = requireProgram('openssl', context);
-  directory = temporaryDirectory();
-});
-
-/** Creates NAME.key and NAME.crt. Only `node` is not a CA. */
-function issue(name: string, strength: keyof typeof KEYS, issuer?: string): void {
-  const args = `req -x509 -newkey ${KEYS[strength]} -nodes -keyout ${name}.key -out ${name}.crt -days 365 -subj /CN=${name}/OU=raft-peer -addext basicConstraints=CA:${name !== 'node'}`;
-  const signing = issuer === undefined ? '' : ` -CA ${issuer}.crt -CAkey ${issuer}.key`;
-  execFileSync(openssl, `${args}${signing}`.split(' '), { cwd: directory, stdio: 'pipe' });
-}
-
-function bundle(...authorities: readonly string[]): string {
-  const parts = ['node.key', 'node.crt', ...authorities.map((name) => `${name}.crt`)];
-  const file = join(directory, 'node.pem');
-  writeFileSync(file, parts.map((part) => readFileSync(join(directory, part), 'utf8')).join(''));
-  return file;
-}
+const { issue, bundle, locate } = prepareOpenssl();
 
 async function callSelf(credentials: Credentials, serverOptions = credentials.identity.pem) {
   const server = createServer(serverOptions, (_, response) => response.end());
@@ -79,7 +53,7 @@ it("quotes OpenSSL's verdict on a server's weak key", async () => {
   issue('root', 'strong');
   issue('node', 'weak', 'root');
   const pem = readFileSync(bundle());
-  const credentials = new Credentials([join(directory, 'root.crt')]);
+  const credentials = new Credentials([locate('root.crt')]);
 
   expect(await callSelf(credentials, { key: pem, cert: pem, ciphers: 'DEFAULT@SECLEVEL=1' })).toMatchObject({
     cause: 'certificate',
@@ -87,23 +61,10 @@ it("quotes OpenSSL's verdict on a server's weak key", async () => {
   });
 });
 
-it('does not blame the network for a weak client key for etcd', async () => {
-  issue('node', 'weak');
-  const pem = readFileSync(bundle());
-  const request = { method: 'GET', path: '/', bytesMax: 1 } as const;
-
-  // OpenSSL refuses the key before anything connects.
-  const result = await new MemberClient({ key: pem, cert: pem }).send('https://127.0.0.1:0', request, {
-    timeoutMs: 60_000,
-  });
-
-  expect(result).toMatchObject({ cause: 'certificate', reason: expect.stringContaining('ee key too small') });
-});
-
 it('does not call a damaged key weak', () => {
   issue('root', 'strong');
   issue('node', 'strong', 'root');
-  writeFileSync(join(directory, 'node.key'), '-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n');
+  writeFileSync(locate('node.key'), '-----BEGIN PRIVATE KEY-----\nAAAA\n-----END PRIVATE KEY-----\n');
 
   expect(() => new Credentials([bundle('root')])).toThrow('has a damaged certificate or key');
 });

@@ -1,7 +1,5 @@
 import { expect, it } from 'vitest';
-import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { TempDir } from '../../../inspect/temp-dir.ts';
-import { fixturePath } from '../../../logfmt/logs.ts';
 import { writeCommitIndex, writeNode } from '../../../support/node-files.ts';
 import { expectFrame } from '../expect-frame.ts';
 import { Inspected } from '../inspected.ts';
@@ -35,12 +33,5 @@ it('marks an entry after the commit index in the list, the detail and the state,
   await screen.update();
   expect(screen.frame).not.toContain(MARK);
   expect(findColumn()).toBe(column);
-  screen.close();
-});
-
-it("marks the entries of etcd's deposed leader", async () => {
-  const screen = await Inspected.open(await locateAnyLog(fixturePath('etcd/overwritten/m3')), SIZE);
-  await screen.press('G');
-  expect(screen.frame.split(MARK)).toHaveLength(3);
   screen.close();
 });

@@ -1,20 +1,11 @@
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it } from 'vitest';
 import { ChangeWindow } from '../../../../src/inspect/log/replay/change-window.ts';
-import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { encodePayload } from '../../../../src/raft/model/entry.ts';
 import { LEASE_LEVEL } from '../../../../src/raft/model/level.ts';
 import { entriesOf, TIME_MS } from '../../../inspect/entries.ts';
 import { TempDir } from '../../../inspect/temp-dir.ts';
-import { fixturePath } from '../../../logfmt/logs.ts';
-import { Inspected } from '../inspected.ts';
-
-async function open(log: Parameters<typeof Inspected.open>[0], keys: string): Promise<Inspected> {
-  const screen = await Inspected.open(log, { columns: 80, rows: 24 });
-  onTestFinished(() => screen.close());
-  await screen.press(keys);
-  return screen;
-}
+import { open } from './open-screen.ts';
 
 it.each(['expire', 'release'])('names the keys that the entry "%s lease" deleted', async (op) => {
   await using dir = await TempDir.make();
@@ -34,15 +25,6 @@ it.each(['expire', 'release'])('names the keys that the entry "%s lease" deleted
   expect(screen.at).toBe('2');
   await screen.press('G');
   expect(screen.frame).not.toContain('effect');
-});
-
-it.each([
-  ['a lease of etcd', 'etcd/mixed', 'revoke lease'],
-  ['a session of Consul', 'consul-kv', 'destroy'],
-])('names the keys of %s', async (_, fixture, pattern) => {
-  const screen = await open(await locateAnyLog(fixturePath(fixture)), `&${pattern}<enter>g<enter>`);
-
-  expect(screen.frame).toMatch(/^│ keys? +".*effect .*(lease|session)/ms);
 });
 
 it('keeps all keys of an entry whose changes exceed the memory limit', () => {

@@ -1,4 +1,4 @@
-import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
 import { findLog } from '../../../../src/cli/log/find-log.ts';
@@ -9,40 +9,17 @@ import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
 import { LogIndexer } from '../../../../src/inspect/log/index/log-indexer.ts';
 import { readRowContents } from '../../../../src/inspect/log/index/row-content.ts';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
-import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { KeyHistoryLoader } from '../../../../src/inspect/tools/history/key-history-loader.ts';
 import { EXCERPT_BYTES_MAX } from '../../../../src/lib/limits.ts';
 import { createPrng, nextUint32 } from '../../../../src/lib/prng.ts';
 import { FRAME_FIELD_OFFSETS } from '../../../../src/logfmt/frame.ts';
 import { createCluster } from '../../../../src/operate/local/cluster-file.ts';
 import { encodeClusterFile } from '../../../../src/operate/local/cluster-format.ts';
-import { WalWriter } from '../../../foreign/support/etcd-wal.ts';
 import { segmentName } from '../../../inspect/temp-dir.ts';
 import { writeNode } from '../../../support/node-files.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
-import { Inspected } from '../inspected.ts';
 import { createChangingNode } from './changing-node.ts';
-
-/** The screen has room for every row, so damage is always displayed. */
-async function openView(directory: string): Promise<Inspected> {
-  const view = await Inspected.open(await locateAnyLog(directory), { columns: 200, rows: 60 });
-  onTestFinished(() => view.close());
-  return view;
-}
-
-async function expectSameAsNew(view: Inspected, directory: string, label: string): Promise<void> {
-  // The first update displays a damaged row, and the second acts on it.
-  await view.update();
-  await view.update();
-  const fresh = await openView(directory);
-  const readText = ({ lines }: Inspected) => lines.map((line) => line.map(({ text }) => text).join(''));
-  for (const keys of ['gG', 'k', 's', 'G', 's']) {
-    await view.press(keys);
-    await fresh.press(keys);
-    expect(readText(view), `${label}: ${keys}`).toEqual(readText(fresh));
-  }
-  fresh.close();
-}
+import { expectSameAsNew, openView } from './compare-views.ts';
 
 const EVENTS = [
   ['append'],
@@ -96,26 +73,6 @@ it.each([1, 3])('open views show what new ones show after random events (seed %i
     expect(await readTable(table), label).toEqual(await readTable(await openTable()));
   }
   expect(table.columns).toHaveLength(3);
-});
-
-it("follows etcd's next WAL file, damage, a repair and a purge", async () => {
-  const directory = temporaryDirectory();
-  const first = join(directory, '0000000000000000-0000000000000000.wal');
-  const second = join(directory, '0000000000000001-0000000000000003.wal');
-  const wal = new WalWriter();
-  writeFileSync(first, wal.begin().snapshot(0, 0).put(1, 1).put(2, 1).state(1, 2).file(0));
-  const view = await openView(directory);
-  const offset = wal.begin().put(3, 1).bytes;
-  const bytes = wal.put(4, 1).put(5, 1).put(6, 1).state(1, 6).file();
-  writeFileSync(second, bytes);
-  await expectSameAsNew(view, directory, 'next file');
-  expect(view.frame).toContain('created: "vvvvvvvvvv"');
-  writeFileSync(second, bytes.with(Buffer.from(bytes).indexOf('vvv', offset), 0xff));
-  await expectSameAsNew(view, directory, 'damage');
-  writeFileSync(second, bytes);
-  await expectSameAsNew(view, directory, 'repair');
-  rmSync(first);
-  await expectSameAsNew(view, directory, 'purge');
 });
 
 it('notices a damaged size in a long file', async () => {

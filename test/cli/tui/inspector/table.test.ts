@@ -1,29 +1,16 @@
-import { cp, readFile, rename, writeFile } from 'node:fs/promises';
+import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { createLogTable, formatLogTable } from '../../../../src/cli/log/log-table.ts';
-import {
-  computeInspectorLayout,
-  createInspectorState,
-  type InspectorState,
-} from '../../../../src/cli/tui/inspector/inspector-state.ts';
-import { renderInspectorScreen } from '../../../../src/cli/tui/inspector/inspector-view.tsx';
-import { readDescribedRows, shortenNames } from '../../../../src/cli/tui/inspector/table/table-lines.ts';
-import {
-  buildTableView,
-  describeReplacement,
-  reduceTable,
-} from '../../../../src/cli/tui/inspector/table/table-view.ts';
-import { renderRows } from '../../../../src/cli/tui/screen/canvas.ts';
+import { formatLogTable } from '../../../../src/cli/log/log-table.ts';
+import { shortenNames } from '../../../../src/cli/tui/inspector/table/table-lines.ts';
+import { describeReplacement } from '../../../../src/cli/tui/inspector/table/table-view.ts';
 import { SecretMasker } from '../../../../src/inspect/log/entry/secrets.ts';
-import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { entriesOf, NOOP } from '../../../inspect/entries.ts';
 import { collect, segmentName, TempDir } from '../../../inspect/temp-dir.ts';
-import { fixturePath } from '../../../logfmt/logs.ts';
 import { type Contents, type NodeOptions, writeNode } from '../../../support/node-files.ts';
 import { expectFrame } from '../expect-frame.ts';
-import { keysFrom } from '../keys-from.ts';
+import { openTable, show } from './show-table.ts';
 
 type Nodes = readonly (readonly [terms: string, NodeOptions])[];
 
@@ -58,26 +45,8 @@ function writeNodes(dir: TempDir, nodes: Nodes): Promise<readonly string[]> {
   return Promise.all(nodes.map(([terms, options], i) => writeNode(dir, `node${i + 1}`, toContents(terms), options)));
 }
 
-async function openTable(paths: readonly string[]) {
-  const logs = paths.map(async (name) => ({ name, location: await locateAnyLog(name), writerStatus: 'none' as const }));
-  return await createLogTable(await Promise.all(logs));
-}
-
 async function print(paths: readonly string[]): Promise<string> {
   return (await collect(formatLogTable(await openTable(paths), new SecretMasker(true)))).join('');
-}
-
-/** Opens the view, presses keys, and returns the screen without colours. */
-async function show(paths: readonly string[], keys = '', columns = 80, rows = 24): Promise<string> {
-  const table = await openTable(paths);
-  await table.update();
-  const initial: InspectorState = { ...createInspectorState({ columns, rows }), selectedLog: 0, isSeekingDamage: true };
-  let state = reduceTable(initial, { type: 'indexed', progress: undefined }, table.rows);
-  for (const key of keysFrom(keys)) state = reduceTable(state, { type: 'key', key }, table.rows);
-  const listEnd = state.listTop + computeInspectorLayout(state).listRows;
-  const visibleRows = await readDescribedRows(table, state.listTop, listEnd, new SecretMasker(true));
-  const view = buildTableView(state, { rows: table.rows, names: shortenNames(paths), visibleRows });
-  return renderRows(renderInspectorScreen(view), columns).join('\n');
 }
 
 describe.each([
@@ -87,18 +56,6 @@ describe.each([
   it.each(Object.entries(SCENES))('look as stored: %s', async (name, nodes) => {
     await using dir = await TempDir.make();
     expectFrame(`${columns}x${rows}-table-${name}`, await show(await writeNodes(dir, nodes), '', columns, rows));
-  });
-
-  it('look as stored: three members of etcd', async () => {
-    await using dir = await TempDir.make();
-    const paths = ['m1', 'm2', 'm3'].map((name) => join(dir.path, name));
-    for (const [i, name] of ['m1', 'm1', 'm3'].entries())
-      await cp(fixturePath(`etcd/overwritten/${name}`), paths[i] ?? '', { recursive: true });
-    // m2 is a copy of m1 that stopped a few entries earlier.
-    const wal = join(dir.path, 'm2/member/wal/0000000000000000-0000000000000000.wal');
-    const bytes = await readFile(wal);
-    await writeFile(wal, bytes.subarray(0, bytes.indexOf('won/again-3')));
-    expectFrame(`${columns}x${rows}-table-etcd`, await show(paths, '', columns, rows));
   });
 });
 

@@ -1,18 +1,10 @@
 import { describe, expect, it } from 'vitest';
-import type { LogLocation } from '../../../../src/inspect/log/locate.ts';
-import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { type Content, entriesOf } from '../../../inspect/entries.ts';
 import { TempDir } from '../../../inspect/temp-dir.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { Inspected } from '../inspected.ts';
-
-async function showFile(path: string | LogLocation, keys: string, rows = 50): Promise<string> {
-  const inspector = await Inspected.open(path, { columns: 160, rows });
-  using _ = { [Symbol.dispose]: () => inspector.close() };
-  await inspector.press(keys);
-  return inspector.frame;
-}
+import { showFile } from './show-file.ts';
 
 async function show(entries: readonly (readonly [number, Content])[], keys: string, rows?: number): Promise<string> {
   await using dir = await TempDir.make();
@@ -100,15 +92,6 @@ it.each([45, 46, 47, 60])('shows the rows on both sides of a jump to row %d', as
 it('shows all bytes of damage below what it means', async () => {
   const frame = await showFile(fixturePath('damaged-log/bitflip-command.log'), 'e');
   expect(frame).toMatch(/Entry 202 has a bad checksum\.[\s\S]*effect +Fatal[\s\S]*╭ Bytes ─+ CRC TERM [\s\S]*000046c8/);
-});
-
-it('masks secrets in the bytes, and says that their offsets have moved', async () => {
-  const frame = await showFile(await locateAnyLog(fixturePath('etcd/kubernetes')), '29Gx', 70);
-  const hex = [...frame.matchAll(/│ [0-9a-f]{8}((?: +[0-9a-f]{2})+) {2}/g)].map(([, bytes]) => bytes).join('');
-  const dumped = Buffer.from(hex.replaceAll(' ', ''), 'hex').toString('latin1');
-  expect(dumped).toContain('/registry/secrets/default/db');
-  expect(dumped + frame).not.toContain('throwaway');
-  expect(frame).toContain('later offsets differ');
 });
 
 describe('shows no members', () => {

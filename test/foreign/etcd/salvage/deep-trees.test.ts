@@ -2,8 +2,8 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { fixturePath } from '../../../logfmt/logs.ts';
-import { renderSalvage } from '../../../support/piped.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { renderSalvage } from '../../support/piped.ts';
 import {
   countLevels,
   findTopId,

@@ -6,7 +6,7 @@ import { readDeletions } from '../../../../src/foreign/etcd/undelete/deletions.t
 import { readSelected, type UndeleteRequest } from '../../../../src/foreign/etcd/undelete/select.ts';
 import type { ReplaySource } from '../../../../src/inspect/log/replay/log-replay.ts';
 import { EMPTY_BYTES, encodeUtf8 } from '../../../../src/lib/bytes.ts';
-import { renderPlan } from '../../../support/piped.ts';
+import { renderPlan } from '../../support/piped.ts';
 
 const NAMESPACE = '/registry/namespaces/shop';
 const JOB = '/registry/jobs/shop/a';

@@ -1,27 +1,20 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { resolveSelection } from '../../../../src/cli/log/resolve-selection.ts';
-import { dumpLog, type OutputRowOptions } from '../../../../src/inspect/log/entry/output-rows.ts';
+import { dumpLog } from '../../../../src/inspect/log/entry/output-rows.ts';
 import { computeFirstIndex, type SelectionRequest } from '../../../../src/inspect/log/entry/selection.ts';
 import type { LogLocation } from '../../../../src/inspect/log/locate.ts';
 import { readLogBatches } from '../../../../src/inspect/log/read-log.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
-import { fixturePath } from '../../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
 import { entriesOf } from '../../entries.ts';
 import { collect, segmentName } from '../../temp-dir.ts';
+import { list, select } from './list-selected.ts';
 
 const createEntries = (term: number) =>
   entriesOf(Array.from({ length: 12 }, (_, i) => [term, `put k${(i + 1) % 5} v`]));
 const ENTRIES = createEntries(1);
-
-const select = (location: LogLocation, request: SelectionRequest) => resolveSelection(location, request, () => {});
-
-async function list(location: LogLocation, options: OutputRowOptions): Promise<string> {
-  return (await collect(dumpLog(location, options))).map((row) => ('index' in row ? row.index : '!')).join(' ');
-}
 
 function writeSegments(): Promise<LogLocation> {
   const dir = temporaryDirectory();
@@ -56,12 +49,6 @@ describe('--tail', () => {
     const location = await writeSegments();
     rmSync(location.segments[0].path);
     expect(await list(location, { selection: await select(location, { tail: 3 }) })).toBe('10 11 12');
-  });
-
-  it.each(['etcd/kubernetes', 'consul-kv', 'raft-boltdb/consul-acl.db'])('selects the end of %s', async (name) => {
-    const location = await locateAnyLog(fixturePath(name));
-    const tail = await list(location, { selection: await select(location, { tail: 3 }) });
-    expect(tail.match(/\d+/g)).toEqual((await list(location, {})).match(/\d+/g)?.slice(-3));
   });
 
   it('shows only the damage that could hide one of the last entries', async () => {

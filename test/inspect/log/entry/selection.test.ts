@@ -5,7 +5,6 @@ import { searchItems } from '../../../../src/inspect/log/entry/search-pattern.ts
 import { Selection, type SelectionRequest, Selector } from '../../../../src/inspect/log/entry/selection.ts';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
 import type { LogItem } from '../../../../src/inspect/log/log-file.ts';
-import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { decodeFrameUnchecked, encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { fixturePath } from '../../../logfmt/logs.ts';
 import { entriesOf, NOOP, sessionOf, TIME_MS } from '../../entries.ts';
@@ -94,18 +93,6 @@ describe('a selection', () => {
     ['nothing', { where: 'false' }, ''],
   ])('chooses %s', async (_what, request, indexes) => {
     expect(await chosen(request)).toBe(indexes);
-  });
-
-  it.each([
-    ['etcd/member-1', 'delete', '51 52 55'],
-    ['consul-kv', 'delete', '16 17 25'],
-    ['consul-kv', 'put', '7 8 12 13 14 15 25 26 39'],
-    ['consul-kv', 'set', '7 8 12 13 14 15 25 26 39'],
-    ['consul-kv', 'release', '23 36'],
-  ])("in %s, the kind %s includes that system's own operations", async (fixture, kind, indexes) => {
-    const selection = await Selection.create({ kind: [kind] });
-    const rows = await collect(dumpLog(await locateAnyLog(fixturePath(fixture)), { selection }));
-    expect(rows.flatMap((row) => ('index' in row ? [row.index] : [])).join(' ')).toBe(indexes);
   });
 
   it('refuses an empty range and what is no regular expression', async () => {

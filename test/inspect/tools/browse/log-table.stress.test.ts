@@ -3,15 +3,9 @@ import { join } from 'node:path';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createLogTable } from '../../../../src/cli/log/log-table.ts';
-import type { NamedLog } from '../../../../src/inspect/log/log-cursor.ts';
-import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
-import type { LogTable } from '../../../../src/inspect/tools/browse/log-table.ts';
-import { type DiffEntry, diffLogs } from '../../../../src/inspect/tools/report/diff.ts';
-import { examineLog } from '../../../../src/inspect/tools/report/recovery-source.ts';
-import { fixturePath } from '../../../logfmt/logs.ts';
 import { type Contents, writeNode } from '../../../support/node-files.ts';
-import { unpackFixture } from '../../../support/unpack-fixture.ts';
 import { segmentName, TempDir } from '../../temp-dir.ts';
+import { expectVerdictsOfDiff, locate } from './table-verdicts.ts';
 
 const rarely = <Value>(value: fc.Arbitrary<Value>) => fc.oneof({ arbitrary: fc.constant(undefined), weight: 5 }, value);
 
@@ -50,65 +44,6 @@ async function writeNodes(dir: TempDir, nodes: readonly Node[]): Promise<readonl
     paths.push(path);
   }
   return paths;
-}
-
-async function locate(paths: readonly string[]): Promise<readonly NamedLog[]> {
-  return await Promise.all(
-    paths.map(async (name) => ({ name, location: await locateAnyLog(name), writerStatus: 'none' as const })),
-  );
-}
-
-/** Returns the verdicts that were compared. */
-async function expectVerdictsOfDiff(table: LogTable, paths: readonly string[]): Promise<readonly string[]> {
-  const entries: DiffEntry[] = [];
-  const comparison = diffLogs(await Promise.all((await locate(paths)).map((log) => examineLog(log))));
-  let step = await comparison.next();
-  for (; step.done !== true; step = await comparison.next()) entries.push(step.value);
-  const { logs, ranges, divergeAt } = step.value;
-  await table.update();
-  const rows = Array.from({ length: table.rows.rowCount }, (_, row) => table.rows.at(row)).filter(
-    ({ versions }) => versions.length > 0,
-  );
-  const diverged = rows.filter(({ index }) => divergeAt !== null && index >= BigInt(divergeAt));
-  const isCommitted = (index: string, holders: readonly string[]) =>
-    ranges.some(
-      ({ from, committedThrough, logs }) =>
-        `${logs}` === `${holders}` && BigInt(from) <= BigInt(index) && BigInt(index) <= BigInt(committedThrough ?? 0),
-    );
-
-  expect(
-    diverged.map(({ index, isContradictory, versions }) => [
-      `${index}`,
-      isContradictory,
-      versions
-        .map(({ term, columns, verdict }) => `${term} ${columns.map((i) => paths[i])} ${verdict === 'committed'}`)
-        .sort(),
-    ]),
-  ).toEqual(
-    entries.map(({ index, isConflict, versions }) => [
-      index,
-      isConflict,
-      versions.map(({ term, logs }) => `${term} ${logs} ${isCommitted(index, logs)}`).sort(),
-    ]),
-  );
-  expect(rows.filter(({ versions }) => versions.length > 1)).toEqual(
-    diverged.filter(({ versions }) => versions.length > 1),
-  );
-  expect(
-    table.rows.logs.map(({ committedThrough, standing = 'unknown', deposed = null }, i) => [
-      `${committedThrough}`,
-      standing,
-      deposed,
-      rows.filter(({ cells }) => typeof cells[i] === 'number').length,
-    ]),
-  ).toEqual(
-    logs.map(({ committedThrough, standing, deposed, entries }) => [committedThrough, standing, deposed, entries]),
-  );
-  return rows.flatMap((row) => [
-    ...row.versions.map(({ verdict }) => verdict),
-    ...row.cells.filter((cell) => typeof cell === 'string'),
-    ...(row.isContradictory ? ['contradictory'] : []),
-  ]);
 }
 
 it('has the committed and conflicting entries of log diff, on 200 seeded sets of logs', {
@@ -150,23 +85,4 @@ it('keeps the verdicts of log diff while the logs grow, replace entries and are 
     await write(node, Math.max(0, (logs[node]?.length ?? 0) - lag));
     await expectVerdictsOfDiff(table, paths);
   }
-});
-
-it.each([
-  ['etcd/overwritten/m1', 'etcd/overwritten/m3'],
-  ['etcd/lagging/m1', 'etcd/lagging/m3'],
-  ['etcd/deposed', 'etcd/other'],
-])('has the verdicts of log diff on %s and %s', async (...names) => {
-  const paths = names.map((name) => fixturePath(name));
-  expect(await expectVerdictsOfDiff(await createLogTable(await locate(paths)), paths)).toContain('committed');
-});
-
-it.each([
-  ['nomad-diverged/n1', 'nomad-diverged/n3', 'nomad-diverged/n1-snapshot-only'],
-  ['consul-split/newest', 'consul-split/behind', 'consul-split/recovered'],
-])('has the verdicts of log diff on %s and the other servers', async (...names) => {
-  await using dir = await TempDir.make();
-  unpackFixture('hashicorp-servers.tar.br', dir.path);
-  const paths = names.map((name) => join(dir.path, name));
-  expect(await expectVerdictsOfDiff(await createLogTable(await locate(paths)), paths)).toContain('missing');
 });

@@ -1,15 +1,12 @@
 import { readdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { parquetMetadata, parquetReadObjects } from 'hyparquet';
 import { describe, expect, it } from 'vitest';
 import { Selection } from '../../../../src/inspect/log/entry/selection.ts';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
-import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import {
   type ExportCounters,
   exportAsText,
   exportPeterbourgonLog,
-  exportRows,
 } from '../../../../src/inspect/tools/report/export.ts';
 import { exportParquet } from '../../../../src/inspect/tools/report/export-parquet.ts';
 import { assert } from '../../../../src/lib/assert.ts';
@@ -41,24 +38,7 @@ async function table(format: 'ndjson' | 'csv', bytes = LOG, where?: string): Pro
   return (await collect(exportAsText(location, format, noCount(), { selection }))).join('');
 }
 
-async function exportFixture(name: string): Promise<readonly unknown[]> {
-  const location = await locateAnyLog(join(import.meta.dirname, '../../../fixtures', name));
-  return (await collect(exportRows(location, noCount()))).map(({ op, key, value }) => [op, key, value]);
-}
-
 describe('an export as a table', () => {
-  it("has the values of Consul's keys, but none for its deletes", async () => {
-    const rows = await exportFixture('consul-kv');
-    expect(rows).toContainEqual(['set', 'config/db', 'one']);
-    expect(rows).toContainEqual(['delete', 'app/tmp/a', null]);
-  });
-
-  it("names Nomad's jobs, and has no value for its encrypted variables", async () => {
-    const rows = await exportFixture('raft-boltdb/nomad-jobs.db');
-    expect(rows).toContainEqual(['register', 'web', null]);
-    expect(rows).toContainEqual(['set', 'nomad/jobs/web', null]);
-  });
-
   it('has one row for each entry, and null for what it does not have', async () => {
     const rows = (await table('ndjson'))
       .trimEnd()

@@ -1,0 +1,43 @@
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { raft } from '../../e2e/commands/in-process.ts';
+import { fixturePath } from '../../logfmt/logs.ts';
+import { temporaryDirectory } from '../../support/temporary-directory.ts';
+
+const run = (...args: string[]) => raft(['log', ...args]);
+const zero = (bytes: Buffer) => bytes.fill(0);
+const cutTo = (length: number) => (bytes: Buffer) => bytes.subarray(0, length);
+
+function copyDamaged(fixture: string, file: string, damage: (bytes: Buffer) => Buffer): string {
+  const directory = temporaryDirectory();
+  cpSync(fixturePath(fixture), directory, { recursive: true });
+  writeFileSync(join(directory, file), damage(readFileSync(join(directory, file))));
+  return directory;
+}
+
+async function expectWarning(...args: string[]): Promise<void> {
+  expect(await run(...args), args.join(' ')).toMatchObject({ code: 0, stderr: expect.stringContaining('is damaged') });
+}
+
+it.each([0, 17_000])('an etcd database cut to %i bytes is noticed, although the log has every key', async (length) => {
+  const directory = copyDamaged('etcd/kubernetes', 'member/snap/db', cutTo(length));
+  for (const command of ['state', 'stats']) await expectWarning(command, directory);
+  expect(await run('state', directory, '--undecodable')).toMatchObject({ code: 65, stdout: '' });
+});
+
+it.each([
+  ['consul-kv', 'raft/snapshots/2-24-1798139973831/state.bin', zero],
+  ['vault/v1', 'vault.db', cutTo(28_000)],
+])('damage beside the log of %s gets a warning', async (fixture, file, damage) => {
+  const [directory, intact] = [copyDamaged(fixture, file, damage), fixturePath(fixture)];
+  for (const args of [['state'], ['stats'], ['diff', intact], ['diff', '--keys', intact]])
+    await expectWarning(...args, directory);
+});
+
+it.each([
+  ['consul-kv', 'raft/raft.db', cutTo(28_000)],
+  ['etcd/kubernetes', 'member/wal/0000000000000000-0000000000000000.wal', cutTo(4000)],
+])('log state warns if a saved state hides the damaged log of %s', async (fixture, file, damage) => {
+  await expectWarning('state', copyDamaged(fixture, file, damage));
+});
