@@ -1,10 +1,10 @@
 import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { resolve } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { extractSync } from 'tar';
 
-/** Unpacks a `.tar.br` file of `test/fixtures` into `directory`. */
+/** Unpacks a `.tar.br` file into `directory`. A relative name is one in `test/fixtures`. */
 export function unpackFixture(name: string, directory: string): void {
-  const archive = readFileSync(join(import.meta.dirname, '../fixtures', name));
+  const archive = readFileSync(resolve(import.meta.dirname, '../fixtures', name));
   extractSync({ input: brotliDecompressSync(archive), cwd: directory, strict: true });
 }

@@ -11,7 +11,7 @@ import { canReadCheckout } from './runner.ts';
 
 const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
 
-const CONSUL = fileURLToPath(new URL('../../fixtures/consul', import.meta.url));
+const CONSUL = fileURLToPath(new URL('../../foreign/fixtures/consul', import.meta.url));
 
 /** Root has all permissions, so the commands run as the user nobody. */
 const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};

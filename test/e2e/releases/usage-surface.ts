@@ -72,7 +72,7 @@ export async function usageSurface(): Promise<{ readonly usage: UsageSurface; re
   await using cluster = await TestCluster.create('raft-data');
   await using recorded = await unpack('d840308-three');
   await using empty = await TestCluster.create();
-  cpSync(join(import.meta.dirname, '../../fixtures/etcd/deposed'), join(dirname(recorded.dir), 'etcd'), {
+  cpSync(join(import.meta.dirname, '../../foreign/fixtures/etcd/deposed'), join(dirname(recorded.dir), 'etcd'), {
     recursive: true,
   });
   damage(join(recorded.dir, 'node3/log/00000000000000000046.log'));

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { Inspected } from '../../cli/tui/inspected.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 const SIZE = { columns: 80, rows: 24 };
 const MARK = 'not known to be committed';

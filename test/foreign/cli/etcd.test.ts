@@ -2,8 +2,8 @@ import { expect, it, onTestFinished } from 'vitest';
 import { locateRevisions } from '../../../src/foreign/etcd/system.ts';
 import type { LogLocation } from '../../../src/inspect/log/locate.ts';
 import { Inspected } from '../../cli/tui/inspected.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { locateDamagedEtcd } from '../support/damaged-etcd.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 async function show(location: LogLocation, keys: string): Promise<string> {
   const inspector = await Inspected.open(location, { columns: 240, rows: 60 });

@@ -7,8 +7,8 @@ import * as terminal from '../../../src/cli/io/terminal.ts';
 import * as inspector from '../../../src/cli/tui/inspector/run-inspector.ts';
 import { LogInspect } from '../../../src/commands/log/inspect.ts';
 import { config, createStoppedCluster, runUntil } from '../../cli/flag-wiring.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 afterEach(() => void vi.restoreAllMocks());
 

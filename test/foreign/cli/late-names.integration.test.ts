@@ -14,7 +14,7 @@ import * as search from '../../../src/inspect/tools/browse/search.ts';
 import { keysFrom } from '../../cli/tui/keys-from.ts';
 import { latch } from '../../support/latch.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { unpackFixture } from '../support/fixtures.ts';
 
 const JUMP_TO_REMOVAL = ':60\r';
 const WAIT_MS_MAX = 60_000;

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { open } from '../../cli/tui/inspector/open-screen.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 it.each([
   ['a lease of etcd', 'etcd/mixed', 'revoke lease'],

@@ -4,7 +4,7 @@ import { describe, it } from 'vitest';
 import { expectFrame } from '../../cli/tui/expect-frame.ts';
 import { show } from '../../cli/tui/inspector/show-table.ts';
 import { TempDir } from '../../inspect/temp-dir.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 describe.each([
   [80, 24],

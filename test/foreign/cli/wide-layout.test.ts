@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { showFile } from '../../cli/tui/inspector/show-file.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 it('masks secrets in the bytes, and says that their offsets have moved', async () => {
   const frame = await showFile(await locateAnyLog(fixturePath('etcd/kubernetes')), '29Gx', 70);

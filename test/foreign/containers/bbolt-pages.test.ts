@@ -4,8 +4,8 @@ import { expect, it } from 'vitest';
 import { computeFnv1a, PAGE_HEADER_BYTES, readBoltMeta } from '../../../src/foreign/containers/bbolt-pages.ts';
 import { checkEtcdDatabase } from '../../../src/foreign/etcd/format/database.ts';
 import { runFileParser } from '../../../src/inspect/log/foreign/server-files.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 it.each([
   { versions: [2, 2], ok: true },

@@ -3,9 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { raft } from '../../e2e/commands/runner.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { fixturePath, unpackFixture } from '../support/fixtures.ts';
 
 const BACKUP = fixturePath('etcd/backup.db');
 const POD = '/registry/pods/default/web-1';

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
 import { at, copiedIn, inspect, RESTORED } from '../../e2e/commands/inspect-terminal.ts';
 import { raft } from '../../e2e/commands/runner.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 describe('raft log inspect on a terminal of 80x24', () => {
   it("names Consul's servers in the list and in the details, without a key being pressed", async () => {

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { inspect, RESTORED } from '../../e2e/commands/inspect-terminal.ts';
 import { raft } from '../../e2e/commands/runner.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 const ETCD = ['m1', 'm3'].map((name) => fixturePath(`etcd/overwritten/${name}`));
 

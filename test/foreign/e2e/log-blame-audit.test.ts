@@ -67,19 +67,14 @@ it.each([
   ['secret/web-0', []],
   ['config/other', []],
 ])('answers the name %s with the keys of the objects that have it', async (name, keys) => {
-  const { code, stderr } = await raft([
-    'log',
-    'blame',
-    name,
-    join(import.meta.dirname, '../../fixtures/etcd/kubernetes'),
-  ]);
+  const { code, stderr } = await raft(['log', 'blame', name, join(import.meta.dirname, '../fixtures/etcd/kubernetes')]);
 
   expect(code).toBe(3);
   expect(stderr.match(/(?<=raft log blame )\S+/g) ?? []).toEqual(keys);
 });
 
 it('keeps --backup in the commands that it suggests', async () => {
-  const cwd = join(import.meta.dirname, '../../fixtures/etcd');
+  const cwd = join(import.meta.dirname, '../fixtures/etcd');
   const blameWithBackup = (...args: string[]) => raft(['log', 'blame', ...args, '--backup', 'backup.db'], { cwd });
   const key = '/registry/pods/default/web-1';
   const results = await Promise.all([blameWithBackup('pod/web-1', 'kubernetes'), blameWithBackup('kubernetes', key)]);

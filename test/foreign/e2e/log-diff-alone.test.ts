@@ -3,9 +3,9 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { raft } from '../../e2e/commands/in-process.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
+import { fixturePath as nativeFixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { fixturePath, unpackFixture } from '../support/fixtures.ts';
 
 const diff = (...args: string[]) => raft(['log', 'diff', ...args], { cwd: fixturePath('etcd/lagging') });
 
@@ -33,7 +33,7 @@ it('refuses a log file, because the other files of its member would not be check
 it('fails without a recovery for a member that is damaged or was removed', async () => {
   const damaged = temporaryDirectory();
   mkdirSync(join(damaged, 'log'));
-  copyFileSync(fixturePath('damaged-log/bitflip-command.log'), join(damaged, segmentName(1)));
+  copyFileSync(nativeFixturePath('damaged-log/bitflip-command.log'), join(damaged, segmentName(1)));
   for (const path of [damaged, fixturePath('etcd/member-4'), fixturePath('vault-removed')]) {
     const { code, stdout } = await diff('--alone', path);
     expect(code).toBe(65);

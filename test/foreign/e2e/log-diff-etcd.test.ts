@@ -3,10 +3,9 @@ import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
 import { ALONE_WARNING } from '../../../src/cli/log/diff-lines.ts';
 import { raft } from '../../e2e/commands/in-process.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
 import { KUBERNETES_MEMBER_ID, WalWriter } from '../support/etcd-wal.ts';
+import { fixturePath, unpackFixture } from '../support/fixtures.ts';
 
 const WAL = 'member/wal/0000000000000000-0000000000000000.wal';
 const PAGE_BYTES = 4096;

@@ -2,8 +2,8 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { raft } from '../../e2e/commands/in-process.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 /** m3 stopped at revision 8 (index 16), and m1 went on to revision 14. */
 const MEMBERS = fixturePath('etcd/lagging');

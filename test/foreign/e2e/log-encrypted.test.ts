@@ -4,8 +4,8 @@ import { expect, it } from 'vitest';
 import { parseAllDocuments } from 'yaml';
 import { raft } from '../../e2e/commands/in-process.ts';
 import { jsonLines } from '../../e2e/commands/runner.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 const BACKUP = fixturePath('etcd/encrypted/backup.db.gz');
 const CONFIG = fixturePath('etcd/encrypted/config.yaml');

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { raft } from '../../e2e/commands/in-process.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const FIXTURES = join(import.meta.dirname, '../fixtures');
 const BACKUP = join(FIXTURES, 'nomad/backup.snap');
 
 it('state reads a backup of Nomad from a pipe, and never picks a namespace in silence', async () => {

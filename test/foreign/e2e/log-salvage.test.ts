@@ -3,9 +3,8 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { raft } from '../../e2e/commands/in-process.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { fixturePath, unpackFixture } from '../support/fixtures.ts';
 
 const BACKUP = fixturePath('etcd/backup.db');
 

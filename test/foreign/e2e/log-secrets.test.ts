@@ -4,8 +4,8 @@ import { parquetReadObjects } from 'hyparquet';
 import { describe, expect, it } from 'vitest';
 import { startNode } from '../../../src/index.ts';
 import { raft } from '../../e2e/commands/runner.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 const KUBERNETES = join(import.meta.dirname, '../../../examples/etcd/namespace-deleted.wal.gz');
 const CONSUL = fixturePath('raft-boltdb/consul-kv.db');

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { execaNode } from 'execa';
 import { expect, it } from 'vitest';
 import { inspect, READER_CLASSES } from '../../e2e/commands/loaded-readers.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 const ETCD_LOG = fixturePath('etcd/member-1/wal/0000000000000000-0000000000000000.wal');
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { raft } from '../../e2e/commands/in-process.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { unpackFixture } from '../support/fixtures.ts';
 
 it('names other sources for unknown values, and marks those from the free pages of a member', async () => {
   const [own, other] = [temporaryDirectory(), temporaryDirectory()];

@@ -6,7 +6,7 @@ import { parseAllDocuments } from 'yaml';
 import { raft } from '../../e2e/commands/in-process.ts';
 import { jsonLines } from '../../e2e/commands/runner.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { unpackFixture } from '../support/fixtures.ts';
 
 const WAL = gunzipSync(readFileSync(join(import.meta.dirname, '../../../examples/etcd/namespace-deleted.wal.gz')));
 

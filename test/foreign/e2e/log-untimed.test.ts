@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { raft } from '../../e2e/commands/in-process.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 const SINCE = ['--since', '2020-01-01T00:00:00Z'];
 

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { raft } from '../../e2e/commands/in-process.ts';
 import { jsonLines } from '../../e2e/commands/runner.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 it.each([
   ['stats', { space: { isExact: false } }],

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { jsonLines, raft } from '../../e2e/commands/runner.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 it('raft log verify says whether a server of another system would start, also as JSON', async () => {
   const member = fixturePath('etcd/end-lost');

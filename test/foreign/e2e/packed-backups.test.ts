@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { raft } from '../../e2e/commands/runner.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 describe('a packed backup', () => {
   it('is verified, with the command that unpacks it', async () => {

@@ -2,9 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { describe, expect, it } from 'vitest';
 import { raft } from '../../e2e/commands/runner.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { simulatePlatform } from '../../support/other-platform.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 describe.each(['darwin', 'win32'] as const)('a temporary copy on %s', (platform) => {
   const createEnvironment = (temp: string) => ({ ...simulatePlatform(platform), TMPDIR: temp, TEMP: temp });

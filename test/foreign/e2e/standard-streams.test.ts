@@ -5,7 +5,7 @@ import { raft } from '../../e2e/commands/runner.ts';
 
 describe('a log from standard input (-)', () => {
   it('can also be a backup of Consul', async () => {
-    const backup = readFileSync(join(import.meta.dirname, '../../fixtures/backups/consul.snap'));
+    const backup = readFileSync(join(import.meta.dirname, '../fixtures/backups/consul.snap'));
     const whole = await raft(['log', 'verify', '-'], { input: backup });
     expect(whole).toMatchObject({
       code: 0,

@@ -10,7 +10,7 @@ it('advises to replace a server only if its raft.db has pages of bbolt', async (
     writeFileSync(path, bytes);
     return (await raft(['log', 'verify', path])).stdout;
   };
-  const bolt = readFileSync(join(import.meta.dirname, '../../fixtures/raft-boltdb/nomad-jobs.db'));
+  const bolt = readFileSync(join(import.meta.dirname, '../fixtures/raft-boltdb/nomad-jobs.db'));
 
   const other = await verify('another store\n'.repeat(1_000));
   expect(other).toContain('in another format');

@@ -12,8 +12,8 @@ import { listNeedingKeys } from '../../../src/foreign/etcd/undelete/plan.ts';
 import { findKubernetesKind } from '../../../src/foreign/kubernetes/describe-object.ts';
 import { createLogSource } from '../../../src/inspect/log/create-source.ts';
 import { readKeyHistory } from '../../../src/inspect/tools/history/blame.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 const CONFIG = readFileSync(fixturePath('etcd/encrypted/config.yaml'), 'utf8');
 const OTHER_SECRET = Buffer.alloc(32, 'other').toString('base64');

@@ -11,7 +11,7 @@ import { quoteShellArg } from '../../../src/lib/text/quote.ts';
 import { TempDir } from '../../inspect/temp-dir.ts';
 import { field, KUBERNETES_MEMBER_ID, WalWriter } from '../support/etcd-wal.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures/etcd');
+const FIXTURES = join(import.meta.dirname, '../fixtures/etcd');
 const WAL = 'member/wal/0000000000000000-0000000000000000.wal';
 const STATE = 'member/snap/db';
 /** Where the record of entry 31 begins. */

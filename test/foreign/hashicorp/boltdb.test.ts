@@ -5,7 +5,7 @@ import { summarizeCommand } from '../../../src/foreign/hashicorp/describe-entry.
 import { RAFT_BOLTDB } from '../../../src/foreign/hashicorp/format.ts';
 import { readForeign } from '../support/read-foreign.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures/raft-boltdb');
+const FIXTURES = join(import.meta.dirname, '../fixtures/raft-boltdb');
 
 describe.each(['server-1', 'server-4'])('the log of hashicorp/raft on %s', (server) => {
   const bytes = readFileSync(join(FIXTURES, `${server}.db`));

@@ -14,9 +14,9 @@ import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { readKeyHistory } from '../../../src/inspect/tools/history/blame.ts';
 import { toBytes } from '../../../src/lib/bytes.ts';
 import { collect, TempDir } from '../../inspect/temp-dir.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { unpackFixture } from '../support/fixtures.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const FIXTURES = join(import.meta.dirname, '../fixtures');
 const CONSUL = join(FIXTURES, 'consul-kv');
 const all = () => true;
 

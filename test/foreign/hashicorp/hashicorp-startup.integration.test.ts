@@ -12,7 +12,7 @@ import { TempDir } from '../../inspect/temp-dir.ts';
 import { requireProgram } from '../../support/programs.ts';
 import { readForeign } from '../support/read-foreign.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const FIXTURES = join(import.meta.dirname, '../fixtures');
 const RAFT_DB = 'server/raft/raft.db';
 const PEERS_JSON = 'server/raft/peers.json';
 const NODE_ID = 'server/node-id';

@@ -15,7 +15,7 @@ import { toSlashPath } from '../../../src/lib/sys/platform/files.ts';
 import { collect, TempDir } from '../../inspect/temp-dir.ts';
 import { SegmentWriter, segmentFile } from '../support/raft-wal.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const FIXTURES = join(import.meta.dirname, '../fixtures');
 
 it('finds the log of a server whose raft.db has lost its first page, as bbolt does', async () => {
   await using dir = await TempDir.make();

@@ -5,7 +5,7 @@ import { dumpLog } from '../../../src/inspect/log/entry/output-rows.ts';
 import { Selection } from '../../../src/inspect/log/entry/selection.ts';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { collect, TempDir } from '../../inspect/temp-dir.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 it.each([
   ['key == "web"', '27 31 35 40 45 52 59 64 69 72 76 79 82 85'],

@@ -16,7 +16,7 @@ import { readKeyHistory } from '../../../src/inspect/tools/history/blame.ts';
 import { computeLogStats } from '../../../src/inspect/tools/report/stats.ts';
 import { collect, TempDir } from '../../inspect/temp-dir.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const FIXTURES = join(import.meta.dirname, '../fixtures');
 const SNAPSHOT = 'raft/snapshots/2-93-1798287721494';
 
 const unpack = (name: string) => gunzipSync(readFileSync(join(FIXTURES, 'nomad', name)));

@@ -5,7 +5,7 @@ import { RAFT_BOLTDB, RAFT_WAL } from '../../../src/foreign/hashicorp/format.ts'
 import { SegmentWriter } from '../support/raft-wal.ts';
 import { readForeign } from '../support/read-foreign.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures/vault');
+const FIXTURES = join(import.meta.dirname, '../fixtures/vault');
 const SEGMENT = 'v2/raft/wal/00000000000000000001-0000000000000000.wal';
 
 it('has the entries that another server of the cluster has in raft.db', () => {

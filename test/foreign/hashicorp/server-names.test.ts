@@ -13,9 +13,9 @@ import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { SCAN_CHUNK_BYTES } from '../../../src/lib/limits.ts';
 import { collect } from '../../inspect/temp-dir.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { unpackFixture } from '../support/fixtures.ts';
 
-const VAULT = join(import.meta.dirname, '../../fixtures/vault/v1');
+const VAULT = join(import.meta.dirname, '../fixtures/vault/v1');
 
 let directory: string;
 

@@ -27,7 +27,7 @@ import {
 import { getState, type Recording, recordHistories, restore, type Write } from './etcd-history.ts';
 import { tearCopies } from './etcd-tearing.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures/etcd-copies');
+const FIXTURES = join(import.meta.dirname, '../fixtures/etcd-copies');
 
 /** Seeds take these in turn. */
 const KINDS = [

@@ -7,7 +7,7 @@ import { parse, stringify } from 'yaml';
 import { raft, unusedUrl } from '../../e2e/commands/runner.ts';
 import { createEtcd, type Etcd, startEtcd, startEtcdCluster } from '../../interop/etcd.ts';
 import { findCommands, readAdvice, runScript } from '../../interop/etcd-shell.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { unpackFixture } from '../support/fixtures.ts';
 import { expectFenced, expectRecovered, put, readHeader, readState, writeHistory } from './etcd-data.ts';
 
 const VERIFY = ['log', 'verify', 'data'];

@@ -10,7 +10,7 @@ import { jsonLines } from '../../e2e/commands/runner.ts';
 import { type Etcd, startEtcd } from '../../interop/etcd.ts';
 import { runScript } from '../../interop/etcd-shell.ts';
 import { startApiServer } from '../../interop/kube.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
+import { fixturePath } from '../support/fixtures.ts';
 import { encodeBase64, put } from './etcd-data.ts';
 
 const FLIPS_PER_OBJECT = 40;

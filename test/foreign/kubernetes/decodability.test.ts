@@ -11,7 +11,7 @@ import { findUndecodable } from '../../../src/foreign/open/state-undecodable.ts'
 import { SecretMasker } from '../../../src/inspect/log/entry/secrets.ts';
 import { describeKeyDifference } from '../../../src/inspect/tools/report/key-diff.ts';
 
-const FIXTURE = join(import.meta.dirname, '../../fixtures/kubernetes-objects/objects.json.gz');
+const FIXTURE = join(import.meta.dirname, '../fixtures/kubernetes-objects/objects.json.gz');
 const { objects } = JSON.parse(gunzipSync(readFileSync(FIXTURE)).toString());
 const getValue = (kind: string) => Buffer.from(objects[kind].value, 'base64');
 

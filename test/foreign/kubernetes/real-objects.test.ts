@@ -19,7 +19,7 @@ import { readKeyHistory } from '../../../src/inspect/tools/history/blame.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { collect } from '../../inspect/temp-dir.ts';
 
-const FIXTURE = join(import.meta.dirname, '../../fixtures/kubernetes-objects');
+const FIXTURE = join(import.meta.dirname, '../fixtures/kubernetes-objects');
 
 /** Values that Kubernetes 1.34 stored, in base64: one of each kind with kubectl's object, and pairs by log index. */
 const { objects, changes } = JSON.parse(gunzipSync(readFileSync(join(FIXTURE, 'objects.json.gz'))).toString());

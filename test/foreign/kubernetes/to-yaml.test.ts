@@ -8,7 +8,7 @@ import { maskKubernetesObject } from '../../../src/foreign/kubernetes/mask-objec
 import { formatYamlDocument, toKubectlObject } from '../../../src/foreign/kubernetes/to-yaml.ts';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 
-const FIXTURE = join(import.meta.dirname, '../../fixtures/kubernetes-objects');
+const FIXTURE = join(import.meta.dirname, '../fixtures/kubernetes-objects');
 const readFixture = (name: string) => JSON.parse(gunzipSync(readFileSync(join(FIXTURE, name))).toString());
 
 /** Values that Kubernetes 1.34 stored, in base64, each with kubectl's object. */

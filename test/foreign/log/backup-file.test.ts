@@ -8,7 +8,7 @@ import { checkStateFile } from '../../../src/foreign/open/state-file.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { TempDir } from '../../inspect/temp-dir.ts';
 
-const BACKUPS = join(import.meta.dirname, '../../fixtures/backups');
+const BACKUPS = join(import.meta.dirname, '../fixtures/backups');
 
 /** The verdict on a file with these bytes. */
 async function verdictOn(bytes: Uint8Array) {

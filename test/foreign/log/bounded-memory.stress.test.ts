@@ -15,7 +15,7 @@ import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { bisectLog, compileBisectCondition } from '../../../src/inspect/tools/history/bisect.ts';
 import { bisectLargeLog } from '../../../src/inspect/tools/history/bisect-large.ts';
 import { CACHED_VALUE_BYTES_MAX } from '../../../src/lib/limits.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { unpackFixture } from '../support/fixtures.ts';
 
 const needsValue = () => true;
 const listValues = (items: KeyState['items']) =>

@@ -1,15 +1,16 @@
-import { join } from 'node:path';
+import { resolve } from 'node:path';
 import { expect, it } from 'vitest';
 import { throwIfDifferentClusters, throwIfDifferentPrograms } from '../../../src/inspect/log/cluster-id.ts';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
+import { fixturePath as nativeFixturePath } from '../../logfmt/logs.ts';
 
 const locate = (names: readonly string[]) =>
-  Promise.all(names.map((name) => locateAnyLog(join(import.meta.dirname, '../../fixtures', name))));
+  Promise.all(names.map((name) => locateAnyLog(resolve(import.meta.dirname, '../fixtures', name))));
 
 it.each([
   ['etcd', 'Consul', ['etcd/kubernetes', 'raft-boltdb/consul.db']],
   ['Consul', 'Nomad', ['raft-boltdb/consul.db', 'raft-boltdb/server-1.db', 'raft-boltdb/nomad-jobs.db']],
-  ['raft', 'hashicorp/raft', ['seed-log/mixed.log', 'raft-boltdb/server-1.db']],
+  ['raft', 'hashicorp/raft', [nativeFixturePath('seed-log/mixed.log'), 'raft-boltdb/server-1.db']],
 ])('logs of %s and %s are not compared', async (one, other, names) => {
   await expect(throwIfDifferentPrograms(await locate(names))).rejects.toMatchObject({
     code: 'usage',

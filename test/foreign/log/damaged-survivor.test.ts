@@ -13,8 +13,8 @@ import {
 } from '../../../src/inspect/tools/report/recovery-source.ts';
 import { toSlashPath } from '../../../src/lib/sys/platform/files.ts';
 import { quoteShellArg } from '../../../src/lib/text/quote.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 const WAL = 'member/wal/0000000000000000-0000000000000000.wal';
 const DATABASE = 'member/snap/db';

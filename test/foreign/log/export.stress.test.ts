@@ -7,7 +7,7 @@ import { collect } from '../../inspect/temp-dir.ts';
 const noCount = (): ExportCounters => ({ entries: 0, problems: 0, nonCommands: 0, formulas: 0 });
 
 async function exportFixture(name: string): Promise<readonly unknown[]> {
-  const location = await locateAnyLog(join(import.meta.dirname, '../../fixtures', name));
+  const location = await locateAnyLog(join(import.meta.dirname, '../fixtures', name));
   return (await collect(exportRows(location, noCount()))).map(({ op, key, value }) => [op, key, value]);
 }
 

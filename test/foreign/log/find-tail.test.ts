@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { list, select } from '../../inspect/log/entry/list-selected.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 describe('--tail', () => {
   it.each(['etcd/kubernetes', 'consul-kv', 'raft-boltdb/consul-acl.db'])('selects the end of %s', async (name) => {

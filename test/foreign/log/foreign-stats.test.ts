@@ -1,5 +1,5 @@
 import { readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { join, resolve } from 'node:path';
 import { brotliDecompressSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { measureStateFile } from '../../../src/foreign/open/measure-state-file.ts';
@@ -8,13 +8,14 @@ import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { computeLogStats } from '../../../src/inspect/tools/report/stats.ts';
 import { concatBytes } from '../../../src/lib/bytes.ts';
 import { sum } from '../../../src/lib/math.ts';
+import { fixturePath as nativeFixturePath } from '../../logfmt/logs.ts';
 import { renderLogStats, renderSpaceReport } from '../../support/piped.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { field, WalWriter } from '../support/etcd-wal.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const FIXTURES = join(import.meta.dirname, '../fixtures');
 
-const statsIn = async (name: string) => await computeLogStats(await locateAnyLog(join(FIXTURES, name)));
+const statsIn = async (name: string) => await computeLogStats(await locateAnyLog(resolve(FIXTURES, name)));
 
 it('of etcd, users, nodes and members are clients', async () => {
   const stats = await statsIn('etcd/kubernetes');
@@ -83,7 +84,7 @@ it('of Consul, nodes are clients, and of Vault its mounts', async () => {
 
 it('the space is that of the log and of each part of the state beside it', async () => {
   const spaceOf = async (name: string) => {
-    const space = await createLogSource(await locateAnyLog(join(FIXTURES, name))).measureDiskUsage();
+    const space = await createLogSource(await locateAnyLog(resolve(FIXTURES, name))).measureDiskUsage();
     return space?.isExact === true ? Object.fromEntries(space.parts.map((part) => [part.name, part.bytes])) : undefined;
   };
   expect(await spaceOf('etcd/kubernetes')).toEqual({
@@ -102,7 +103,7 @@ it('the space is that of the log and of each part of the state beside it', async
     unusedEnd: 4096,
   });
   expect(await spaceOf('etcd/deposed')).toBeUndefined();
-  expect(await spaceOf('damaged-log/zero-tail.log')).toBeUndefined();
+  expect(await spaceOf(nativeFixturePath('damaged-log/zero-tail.log'))).toBeUndefined();
 });
 
 it('a backup shows its space, and what frees it', async () => {

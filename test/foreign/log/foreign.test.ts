@@ -18,7 +18,7 @@ import { requirePresent } from '../../../src/lib/assert.ts';
 import { collect, TempDir } from '../../inspect/temp-dir.ts';
 import { WalWriter } from '../support/etcd-wal.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const FIXTURES = join(import.meta.dirname, '../fixtures');
 const WAL = '0000000000000000-0000000000000000.wal';
 
 /** `INDEX TEXT` for each entry that is selected. Overwritten ones have an x before. */

@@ -13,7 +13,7 @@ import { readKeyHistory } from '../../../src/inspect/tools/history/blame.ts';
 import { decodeUtf8 } from '../../../src/lib/bytes.ts';
 import { collect, TempDir } from '../../inspect/temp-dir.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const FIXTURES = join(import.meta.dirname, '../fixtures');
 
 async function sourceIn(name: string) {
   return createLogSource(await locateAnyLog(join(FIXTURES, name)));

@@ -3,8 +3,7 @@ import { expect, it } from 'vitest';
 import { createLogTable } from '../../../src/cli/log/log-table.ts';
 import { TempDir } from '../../inspect/temp-dir.ts';
 import { expectVerdictsOfDiff, locate } from '../../inspect/tools/browse/table-verdicts.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { fixturePath, unpackFixture } from '../support/fixtures.ts';
 
 it.each([
   ['etcd/overwritten/m1', 'etcd/overwritten/m3'],

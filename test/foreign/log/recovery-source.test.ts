@@ -12,9 +12,9 @@ import {
 import { toSlashPath } from '../../../src/lib/sys/platform/files.ts';
 import { TempDir } from '../../inspect/temp-dir.ts';
 import { renderDiffSummary } from '../../support/piped.ts';
-import { unpackFixture } from '../../support/unpack-fixture.ts';
+import { unpackFixture } from '../support/fixtures.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const FIXTURES = join(import.meta.dirname, '../fixtures');
 const [N1, N3, SNAPSHOT_ONLY] = ['nomad-diverged/n1', 'nomad-diverged/n3', 'nomad-diverged/n1-snapshot-only'];
 const [NEWEST, BEHIND, RECOVERED] = ['consul-split/newest', 'consul-split/behind', 'consul-split/recovered'];
 const N1_PEERS = `'[{"id":"c21432b3-5b4d-1f09-6251-adaa54ff2226","address":"127.0.0.1:33011"}]'`;

@@ -31,7 +31,7 @@ describe('the first entry that makes a condition true', () => {
       },
     ],
   ])('is found in the log of another system: %s', async (name, condition, expected) => {
-    const location = await locateAnyLog(join(import.meta.dirname, '../../fixtures', name));
+    const location = await locateAnyLog(join(import.meta.dirname, '../fixtures', name));
     expect(await bisectLog(createLogSource(location), await compileBisectCondition(condition))).toMatchObject(expected);
   });
 });

@@ -18,7 +18,7 @@ import { type ExportCounters, exportAsText } from '../../../src/inspect/tools/re
 import { computeLogStats } from '../../../src/inspect/tools/report/stats.ts';
 import { collect } from '../../inspect/temp-dir.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const FIXTURES = join(import.meta.dirname, '../fixtures');
 
 /** What is secret in these logs, as it is in their bytes. */
 const SECRETS = {

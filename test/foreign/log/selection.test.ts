@@ -3,7 +3,7 @@ import { dumpLog } from '../../../src/inspect/log/entry/output-rows.ts';
 import { Selection } from '../../../src/inspect/log/entry/selection.ts';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { collect } from '../../inspect/temp-dir.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 describe('a selection', () => {
   it.each([

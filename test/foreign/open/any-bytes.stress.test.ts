@@ -7,7 +7,7 @@ import { createPrng, nextInteger, type Prng } from '../../../src/lib/prng.ts';
 import { SEED, scaled } from '../../support/scale.ts';
 import { readForeign } from '../support/read-foreign.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../fixtures');
+const FIXTURES = join(import.meta.dirname, '../fixtures');
 
 it.each([
   ['etcd', ETCD_LOG_FORMAT, 'etcd/member-4/wal/0000000000000000-0000000000000000.wal'],

@@ -8,8 +8,8 @@ import { checkStateFile, readStateFileKeys } from '../../../src/foreign/open/sta
 import { unpackFile } from '../../../src/inspect/open/unpack.ts';
 import { encodeFrames } from '../../../src/logfmt/frame.ts';
 import { entriesOf } from '../../inspect/entries.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from '../support/fixtures.ts';
 
 const read = (name: string) => readFileSync(fixturePath(name));
 const [ETCD, ZIP, NOMAD] = [read('etcd/backup.db'), read('etcd/backup.db.zip'), read('backups/nomad.snap')];

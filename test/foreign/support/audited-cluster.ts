@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
-const FIXTURE = join(import.meta.dirname, '../../fixtures/etcd/kubernetes-audited');
+const FIXTURE = join(import.meta.dirname, '../fixtures/etcd/kubernetes-audited');
 
 /** The audit log of a real Kubernetes 1.34. Secrets and the requests of erin have the level Metadata. */
 export const AUDIT_LOG = join(FIXTURE, 'audit.log.gz');

@@ -2,8 +2,8 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { LogLocation } from '../../../src/inspect/log/locate.ts';
 import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
-import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
+import { fixturePath } from './fixtures.ts';
 
 /** Copies the fixture `etcd/kubernetes`, and damages entry 12, which creates the pod web-1. */
 export function locateDamagedEtcd(): Promise<LogLocation> {

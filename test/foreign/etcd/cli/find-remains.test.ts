@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { findRemains } from '../../../../src/foreign/etcd/cli/find-remains.ts';
 import { salvage } from '../../../../src/foreign/etcd/salvage/salvage.ts';
-import { fixturePath } from '../../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { fixturePath } from '../../support/fixtures.ts';
 
 const DATA = fixturePath('etcd/kubernetes');
 

@@ -10,7 +10,7 @@ import { SEED, scaled } from '../../../support/scale.ts';
 import { WalWriter } from '../../support/etcd-wal.ts';
 import { readForeign } from '../../support/read-foreign.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');
+const FIXTURES = join(import.meta.dirname, '../../fixtures/etcd');
 const FILE = '0000000000000000-0000000000000000.wal';
 
 /** What etcd's own reader says of an entry. */

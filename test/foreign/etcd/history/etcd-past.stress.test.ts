@@ -10,8 +10,7 @@ import { readKeyAt, readStateAt } from '../../../../src/inspect/log/replay/read-
 import type { KeyState } from '../../../../src/inspect/model/key-state.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { readKeyHistory } from '../../../../src/inspect/tools/history/blame.ts';
-import { fixturePath } from '../../../logfmt/logs.ts';
-import { unpackFixture } from '../../../support/unpack-fixture.ts';
+import { fixturePath, unpackFixture } from '../../support/fixtures.ts';
 
 const ALL = { needsValue: () => true };
 

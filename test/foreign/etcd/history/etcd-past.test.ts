@@ -6,10 +6,9 @@ import { readStateAt, type StateQuery } from '../../../../src/inspect/log/replay
 import { valueToText } from '../../../../src/inspect/model/key-state.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { readKeyHistory } from '../../../../src/inspect/tools/history/blame.ts';
-import { fixturePath } from '../../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
-import { unpackFixture } from '../../../support/unpack-fixture.ts';
 import { locateDamagedEtcd } from '../../support/damaged-etcd.ts';
+import { fixturePath, unpackFixture } from '../../support/fixtures.ts';
 
 async function open(member: string, backup?: string): Promise<LogLocation> {
   const directory = temporaryDirectory();

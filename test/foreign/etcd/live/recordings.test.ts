@@ -74,7 +74,7 @@ describe('a recorded cluster of etcd', () => {
   });
 
   it('is expected to say something about each recording', () => {
-    const recorded = readdirSync(join(import.meta.dirname, '../../../fixtures/etcd-live'));
+    const recorded = readdirSync(join(import.meta.dirname, '../../fixtures/etcd-live'));
     expect(recorded.sort()).toEqual(Object.keys(EXPECTED).sort());
   });
 });

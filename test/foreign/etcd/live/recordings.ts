@@ -12,7 +12,7 @@ import type { ExchangeResult } from '../../../../src/net/http/exchange.ts';
 import type { ClusterOverview } from '../../../../src/operate/health/overview.ts';
 import { CONTEXT } from './rule-context.ts';
 
-const DIRECTORY = join(import.meta.dirname, '../../../fixtures/etcd-live');
+const DIRECTORY = join(import.meta.dirname, '../../fixtures/etcd-live');
 
 interface RecordedMember {
   readonly at: number;

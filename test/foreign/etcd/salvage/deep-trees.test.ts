@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { fixturePath } from '../../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
+import { fixturePath } from '../../support/fixtures.ts';
 import { renderSalvage } from '../../support/piped.ts';
 import {
   countLevels,

@@ -6,10 +6,9 @@ import { encodeProtoMessage } from '../../../../src/foreign/containers/replace-f
 import { findRemains } from '../../../../src/foreign/etcd/cli/find-remains.ts';
 import { KeyValue, V2Request } from '../../../../src/foreign/etcd/format/messages.ts';
 import { salvage } from '../../../../src/foreign/etcd/salvage/salvage.ts';
-import { fixturePath } from '../../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
-import { unpackFixture } from '../../../support/unpack-fixture.ts';
 import { KUBERNETES_MEMBER_ID, WalWriter } from '../../support/etcd-wal.ts';
+import { fixturePath, unpackFixture } from '../../support/fixtures.ts';
 import { renderSalvage } from '../../support/piped.ts';
 import { readBoltFile } from '../../support/salvage-judge.ts';
 

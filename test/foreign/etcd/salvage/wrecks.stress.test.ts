@@ -2,8 +2,8 @@ import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
-import { unpackFixture } from '../../../support/unpack-fixture.ts';
 import { DAMAGE_NAMES, LOG_STATES } from '../../support/etcd-wrecker.ts';
+import { unpackFixture } from '../../support/fixtures.ts';
 import { judgeWreck, type Trial } from '../../support/salvage-judge.ts';
 
 const sources = temporaryDirectory(afterAll);

@@ -14,10 +14,10 @@ import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { requirePresent } from '../../../../src/lib/assert.ts';
 import { TempDir } from '../../../inspect/temp-dir.ts';
 import { requireProgram } from '../../../support/programs.ts';
-import { unpackFixture } from '../../../support/unpack-fixture.ts';
 import { field, KUBERNETES_MEMBER_ID, message, WalWriter } from '../../support/etcd-wal.ts';
+import { unpackFixture } from '../../support/fixtures.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');
+const FIXTURES = join(import.meta.dirname, '../../fixtures/etcd');
 const WAL = 'member/wal/0000000000000000-0000000000000000.wal';
 
 async function verify(directory: string): Promise<VerifyOutcome> {

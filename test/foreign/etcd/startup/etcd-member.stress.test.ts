@@ -8,7 +8,7 @@ import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { createPrng, nextInteger, type Prng } from '../../../../src/lib/prng.ts';
 import { SEED, scaled } from '../../../support/scale.ts';
 
-const MEMBER = join(import.meta.dirname, '../../../fixtures/etcd/kubernetes/member');
+const MEMBER = join(import.meta.dirname, '../../fixtures/etcd/kubernetes/member');
 
 const LOG: CheckedLog = {
   location: await locateAnyLog(MEMBER),

@@ -10,7 +10,7 @@ import type { ForeignChange, ForeignEffect } from '../../../../src/inspect/model
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 import { decodeUtf8 } from '../../../../src/lib/bytes.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');
+const FIXTURES = join(import.meta.dirname, '../../fixtures/etcd');
 
 async function entriesIn(name: string): Promise<readonly LogEntry[]> {
   const entries: LogEntry[] = [];

@@ -15,7 +15,7 @@ import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { toBinaryKey } from '../../../../src/inspect/model/binary-key.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');
+const FIXTURES = join(import.meta.dirname, '../../fixtures/etcd');
 
 /** Applies a log, and lists what each entry did. */
 async function replayed(name: string) {

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { locateAnyLog } from '../../../../src/inspect/open/locate-any.ts';
 
-const FIXTURES = join(import.meta.dirname, '../../../fixtures/etcd');
+const FIXTURES = join(import.meta.dirname, '../../fixtures/etcd');
 
 it.each(['kubernetes', 'mixed', 'member-1', 'overwritten/m3'])(
   'the changes in %s are those that the whole entries have',

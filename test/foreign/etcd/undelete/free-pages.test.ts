@@ -10,7 +10,7 @@ import { openDeletions } from '../../../../src/foreign/etcd/undelete/open-deleti
 import { createLogSource } from '../../../../src/inspect/log/create-source.ts';
 import { decodeUtf8, encodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { temporaryDirectory } from '../../../support/temporary-directory.ts';
-import { unpackFixture } from '../../../support/unpack-fixture.ts';
+import { unpackFixture } from '../../support/fixtures.ts';
 
 const PAGE_BYTES = 4096;
 
@@ -112,7 +112,7 @@ it('ignores the writes that a backup has in its free pages from after its last r
 });
 
 it('refuses a copy from another cluster, even with the same member IDs', async () => {
-  const stranger = await open(join(import.meta.dirname, '../../../fixtures/etcd/kubernetes'));
+  const stranger = await open(join(import.meta.dirname, '../../fixtures/etcd/kubernetes'));
   for (const other of [stranger, await copyMember(replace('survivor last', 'stranger last'))])
     await expect(read(await copyMember(), [other])).rejects.toMatchObject({ code: 'usage' });
 });
