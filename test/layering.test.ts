@@ -113,8 +113,9 @@ function checkImports(path: string, imports: readonly string[]): string[] {
 }
 
 function getLayer(path: string): number {
+  const [top = ''] = path.split('/');
   const part = FOREIGN_PARTS.find(([pattern]) => pattern.test(path))?.[1] ?? 'inspect';
-  return FOLDERS.findIndex((folder) => (path.startsWith('foreign/') ? folder === part : path.startsWith(`${folder}/`)));
+  return FOLDERS.indexOf(top === 'foreign' ? part : top);
 }
 
 function isPastDoors(path: string, target: string): boolean {

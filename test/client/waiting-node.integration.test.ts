@@ -31,7 +31,8 @@ const ENTRANCES = {
     return await client.leader().then(Boolean, () => false);
   },
   administration: async (url: string) =>
-    (await fetchClusterView({ servers: [url], localCluster: undefined, credentials: undefined }, 60_000)).leader !== undefined,
+    (await fetchClusterView({ servers: [url], localCluster: undefined, credentials: undefined }, 60_000)).leader !==
+    undefined,
 };
 
 it.each(Object.entries(ENTRANCES))('the %s waits while a waiting node reopens its port', async (_, findsLeader) => {

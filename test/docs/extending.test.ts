@@ -9,7 +9,13 @@ const paths = ['src', 'test', 'scripts'].flatMap((top) =>
 );
 const sources = paths.filter((path) => /^\/src\/.*\.tsx?$|^\/test\/layering/.test(path));
 // A comment may outlive the name that it mentions.
-const words = new Set(sources.flatMap((path) => readDocument(path).replace(/^\s*(\/\/|\/?\*).*/gm, '').match(/\w+/g)));
+const words = new Set(
+  sources.flatMap((path) =>
+    readDocument(path)
+      .replace(/^\s*(\/\/|\/?\*).*/gm, '')
+      .match(/\w+/g),
+  ),
+);
 
 function isMissing(code: string): boolean {
   if (/^[\w.-]+(\/[\w.-]+)+$|^[\w-]+\.tsx?$/.test(code) && !code.endsWith('NAME.ts'))

@@ -29,7 +29,7 @@ export async function readAuditLogs(
 }
 
 /** Streams a Kubernetes audit log, which may be compressed, into `audit`. Returns the number of unreadable lines. */
-export async function readAuditLog(path: string, audit: KeyAudit): Promise<number> {
+async function readAuditLog(path: string, audit: KeyAudit): Promise<number> {
   const createError = (problem = 'it has no audit events in JSON, one per line') =>
     createUsageError(`${path} is not a Kubernetes audit log: ${problem}.`, [
       'Use the file that kube-apiserver writes with --audit-log-path.',

@@ -65,7 +65,7 @@ function findResource({ key }: KeyStateItem): string | undefined {
   return /^\/registry\/services\/[^/]+\//.exec(key)?.[0] ?? findResourcePrefix(key);
 }
 
-export function formatUndecodableHeading({
+function formatUndecodableHeading({
   items,
   checkedCount,
   unchecked,

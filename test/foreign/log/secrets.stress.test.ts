@@ -61,8 +61,10 @@ async function onScreen(location: LogLocation, form: InspectorState['chosenForma
   const state = { ...createInspectorState({ rows: 30, columns: 140 }), chosenFormat: form, areSecretsMasked };
   const shown: string[] = [];
   let hasNews = () => {};
+  const keyView = await location.segments[0].format?.openKeyView?.();
   const stories = new EntryEffectLoader({ location }, log, {
     areSecretsMasked,
+    keyView,
     logArguments: [],
     onUpdate: () => hasNews(),
   });
@@ -75,7 +77,7 @@ async function onScreen(location: LogLocation, form: InspectorState['chosenForma
       });
     }
     const size = { rows: 500, columns: 140 };
-    const { lines } = renderDetailPane({ ...state, cursor }, log, { bytes, entryEffect: storyNow() }, size);
+    const { lines } = renderDetailPane({ ...state, cursor }, log, { bytes, entryEffect: storyNow(), keyView }, size);
     const text = lines.map(toPlainText);
     // In a hex dump, the text is in the last 32 columns, cut into pieces.
     const dump = text.filter((line) => /^[0-9a-f]{8} /.test(line));
@@ -109,9 +111,10 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
     const indexer = createLogSource(location).createIndexer();
     await indexer.update();
     const rows = Array.from({ length: indexer.rows.rowCount }, (_, row) => indexer.rows.getRow(row));
+    const keyView = await location.segments[0].format?.openKeyView?.();
     const copied = await Promise.all(
       rows.map((row) =>
-        readClipboardText(row, { areSecretsMasked: true, storeKeyPosition: 0, copyRequest: undefined }),
+        readClipboardText(row, { areSecretsMasked: true, storeKeyPosition: 0, copyRequest: undefined }, {}, keyView),
       ),
     );
     expect(copied.some((each) => each !== undefined && each.text !== '')).toBe(true);
