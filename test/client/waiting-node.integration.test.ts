@@ -40,8 +40,17 @@ it.each(Object.entries(ENTRANCES))('the %s waits while a waiting node reopens it
   let found: Promise<boolean> | undefined;
   await waitOnce(port, () => (found = findsLeader(`http://127.0.0.1:${port}`)));
   // Long enough for a caller that gives up to do so.
-  await Promise.race([found, delay(1_000)]);
+  await Promise.race([found, delay(300)]);
   await using _node = await startNode({ dataDir: temporaryDirectory(), listen: `127.0.0.1:${port}` });
 
   expect(await found).toBe(true);
+});
+
+it('a waiting node that has stopped for good counts as down long before the timeout', async () => {
+  const [port = 0] = await reservePorts(1);
+  using client = createClient({ servers: `http://127.0.0.1:${port}`, timeoutMs: 60_000 });
+  let failure: Promise<unknown> | undefined;
+  await waitOnce(port, () => (failure = client.leader().catch((error: unknown) => error)));
+
+  expect(await failure).toMatchObject({ code: 'unreachable' });
 });

@@ -23,10 +23,9 @@ import {
   assertOneCluster,
   collectStatuses,
   findClientRejection,
-  isDown,
-  isWaitingNode,
   listAnsweringServers,
   type ServerReport,
+  WaitingNodes,
 } from '../survey.ts';
 
 /** Where and how to reach the nodes of a cluster. */
@@ -90,15 +89,14 @@ export async function fetchClusterView(
 ): Promise<ClusterView> {
   const { credentials, localCluster, allowsRelay } = cluster;
   const [link, contactAtMs] = [cluster.choice?.link ?? new Link(), performance.now() + contactMs];
-  let hasSeenWaitingNode = false;
+  const waitingNodes = new WaitingNodes();
   const poll = async (usesRelays = allowsRelay) => {
     const reports = await fetchAllReports(cluster, link, contactAtMs - performance.now());
     const rejection = findClientRejection(reports);
     const relayed = usesRelays ? await fetchRelayedResponses(reports, { credentials, link }) : [];
     const found = buildClusterView([...reports.map(toStatusResponse), ...relayed], localCluster?.nodes ?? [], link);
     const view = { ...found, rejectionError: rejection?.error, isLocal: localCluster !== undefined, credentials };
-    hasSeenWaitingNode ||= reports.some(isWaitingNode);
-    const mayReturn = hasSeenWaitingNode && reports.every(isDown);
+    const mayReturn = waitingNodes.mayReturn(reports);
     return { view, isFinal: view.leader !== undefined || (rejection?.isFinal === true && !mayReturn) };
   };
   const { view } = await repeatUntil(poll, ({ isFinal }) => isFinal, waitMs - LEADER_POLL_MS, LEADER_POLL_MS);
