@@ -45,9 +45,9 @@ export async function* diffKeys(
   }
 }
 
-/** Any store can hold an object of Kubernetes as JSON. Other text needs none of that code. */
+/** Any store can hold an object of Kubernetes, as JSON or after its prefix. Other text needs none of that code. */
 async function loadFieldDiff({ value }: KeyStateItem) {
-  return typeof value === 'string' && !value.includes('"kind"') ? undefined : (await loadForeign()).describeObjectDiff;
+  return typeof value === 'string' && !/"kind"|^k8s/.test(value) ? undefined : (await loadForeign()).describeObjectDiff;
 }
 
 /** Describes a difference in the words of `raft log blame`. */
