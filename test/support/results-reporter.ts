@@ -10,6 +10,7 @@ const MAY_SKIP: Readonly<Record<string, string>> = {
   'test/e2e/load/kubernetes.test.ts': 'needs permission to create namespaces',
   'test/e2e/load/power-cut.test.ts': 'needs root and loop devices',
   'test/e2e/load/single-file.test.ts': 'needs root, for chroot',
+  'test/foreign/e2e/not-permitted.test.ts': 'needs root, and a checkout and a Node that other users can read',
   'test/foreign/interop/etcd-own-user.test.ts': 'needs root, to run etcd as another user',
 };
 

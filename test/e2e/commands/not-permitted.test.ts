@@ -1,32 +1,12 @@
 import { spawnSync } from 'node:child_process';
-import { chmod, cp, mkdir } from 'node:fs/promises';
+import { chmod, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { describe, expect, it } from 'vitest';
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { TestCluster } from './cluster-runner.ts';
-import type { Ended } from './runner.ts';
-import { canReadCheckout } from './runner.ts';
-
-const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
-
-const CONSUL = fileURLToPath(new URL('../../foreign/fixtures/consul', import.meta.url));
-
-/** Root has all permissions, so the commands run as the user nobody. */
-const NOBODY = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : {};
-
-/** Runs the built `raft` as a user without special permissions. */
-function asNobody(...args: readonly string[]): Pick<Ended, 'code' | 'stderr'> {
-  const { status, stderr } = spawnSync(process.execPath, [RUN, ...args], {
-    ...NOBODY,
-    encoding: 'utf8',
-    timeout: 60_000,
-    // Another user may not have access to the current directory.
-    cwd: '/',
-  });
-  return { code: status, stderr };
-}
+import { asNobody, NOBODY } from './nobody.ts';
+import { canReadCheckout, RUN } from './runner.ts';
 
 /** A directory that is read-only for every user. */
 async function lockedDirectory(name: string): Promise<string> {
@@ -78,23 +58,5 @@ describe.runIf(canReadCheckout(NOBODY))('a user without permission', () => {
 
     expect([up.code, node.code]).toEqual([77, 77]);
     expect(up.stderr).toContain('Choose a directory that you can write to: --dir DIR');
-  });
-
-  it('gets exit code 77 for the log of a server of Consul, whose directory is open and whose raft.db is not', async () => {
-    const dir = temporaryDirectory();
-    await cp(CONSUL, dir, { recursive: true });
-    await chmod(dir, 0o755);
-    await chmod(join(dir, 'raft/raft.db'), process.getuid?.() === 0 ? 0o600 : 0);
-    const file = join(dir, 'raft/raft.db');
-    for (const args of [
-      ['verify', dir],
-      ['verify', file],
-      ['inspect', dir],
-      ['diff', CONSUL, dir],
-    ]) {
-      const { code, stderr } = asNobody('log', ...args);
-      expect({ args, code }).toEqual({ args, code: 77 });
-      expect(stderr).toContain(`${file} cannot be read: permission denied`);
-    }
   });
 });

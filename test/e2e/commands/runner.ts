@@ -9,7 +9,7 @@ import { eventually } from '../../support/eventually.ts';
 import { reservePorts } from '../../support/reserve-ports.ts';
 import { trackCommand } from '../../support/running-commands.ts';
 
-const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
+export const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
 
 /** Whether `cluster up` prints these depends on the speed of the host, so `Ended.stderr` omits them. `line` sees them. */
 const START_NOTES = /^Waiting for .* to (start|follow the leader|elect a leader \(term \d+\))\.\n/gm;
