@@ -1,8 +1,8 @@
 import type { Step } from '../advice/steps.ts';
 import { type Surroundings, wordStep } from '../advice/wording.ts';
 import { advise, findPods } from './advise.ts';
-import { type HealthRule, hasDataAtRisk } from './finding.ts';
-import type { Observation } from './observation.ts';
+import { type HealthRule, hasDataAtRisk, isMootAfterRemoval } from './finding.ts';
+import type { Observation, ObservedNode } from './observation.ts';
 import type { Problem } from './overview.ts';
 import * as addressRules from './rules/address-and-tls-rules.ts';
 import * as availabilityRules from './rules/availability-rules.ts';
@@ -87,7 +87,10 @@ export function diagnose(
   observation: Observation,
   context: Surroundings,
 ): { readonly problems: readonly Problem[]; readonly steps: readonly Step[] } {
-  const all = runRules(RULES, (rule, diagnosed) => rule(observation, diagnosed));
+  const isRemoved = ({ id }: ObservedNode) => observation.removals.some((removal) => removal.id === id);
+  const all = runRules(RULES, (rule, diagnosed) =>
+    rule(observation, diagnosed).filter((finding) => !isMootAfterRemoval(finding, isRemoved)),
+  );
   // Nodes that refuse a release look as if they were cut off from it.
   const found = all.some(({ code }) => code === 'release-too-old')
     ? all.filter(({ code }) => code !== 'partition')

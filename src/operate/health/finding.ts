@@ -116,3 +116,12 @@ function joinFailureReasons(nodes: readonly ObservedNode[]): string {
 export function formatNodeNames(nodes: readonly ObservedNode[]): string {
   return joinWithAnd(nodes.map(({ name }) => name));
 }
+
+/** A removed node runs on for some seconds. It is meant to get no entries, and its speed no longer matters. */
+export function isMootAfterRemoval<N>(
+  { code, nodes }: { readonly code: ProblemCode; readonly nodes: readonly N[] },
+  isRemoved: (node: N) => boolean,
+): boolean {
+  const isAboutSpeed = ['node-behind', 'slow-disk', 'slow-network', 'starved'].includes(code);
+  return isAboutSpeed && nodes.length > 0 && nodes.every(isRemoved);
+}

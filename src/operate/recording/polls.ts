@@ -4,6 +4,7 @@ import { findFirstPosition } from '../../lib/binary-search.ts';
 import { OVERVIEW_EVENTS_MAX } from '../health/cluster-events.ts';
 import { getNodeLabel } from '../health/describe-overview.ts';
 import { getEventKey } from '../health/event-kind.ts';
+import { isMootAfterRemoval } from '../health/finding.ts';
 import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview } from '../health/overview.ts';
 
@@ -93,6 +94,10 @@ export function omitRemovedNodes(overviews: readonly ClusterOverview[]): readonl
       else if (part !== null) removedUrls.delete(url);
     // A copy of every poll would take much of a long recording's memory.
     if (removedUrls.size === 0) return overview;
-    return { ...overview, nodes: nodes.filter(({ url }) => !removedUrls.has(url)) };
+    const members = nodes.filter(({ url }) => !removedUrls.has(url));
+    // A recording may have such problems from an earlier release, or from just before the removal.
+    const isRemoved = (name: string) => members.every((node) => getNodeLabel(node) !== name);
+    const problems = overview.problems.filter((problem) => !isMootAfterRemoval(problem, isRemoved));
+    return { ...overview, nodes: members, problems };
   });
 }

@@ -4,9 +4,9 @@ import { buildObservation, type ProbeFailure, type ProbeResult } from '../../../
 import { ClusterEventHistory } from '../../../src/operate/monitor/event-history.ts';
 import type { Role } from '../../../src/raft/core/effects.ts';
 import { logIndex, nodeId, term } from '../../../src/raft/model/brands.ts';
-import type { ServiceEvent } from '../../../src/raft/stats.ts';
-import { statusOf } from '../../cli/statuses.ts';
-import { statsWith, threeNodes } from './reports.ts';
+import type { ServiceEvent, ServiceStats } from '../../../src/raft/stats.ts';
+import { member, statusOf } from '../../cli/statuses.ts';
+import { latency, statsWith, threeNodes } from './reports.ts';
 
 const OLD_URL = 'http://127.0.0.1:9';
 const REMOVED = { stats: { removals: [{ index: logIndex(5), id: '9', url: OLD_URL }] } };
@@ -155,4 +155,30 @@ it.each([
   const events = overviews.map((overview) => history.update(overview)).at(-1);
 
   expect(events?.find((event) => event.term === 2)?.isUnplanned).toBe(isUnplanned);
+});
+
+it('a node that still runs raises no alarm once its removal is committed', () => {
+  const peer = { id: nodeId('3'), lastContactMs: 5, roundTrip: latency(1).recent, lagMs: null, snapshotBytes: null };
+  const lostContact = {
+    atMs: 2,
+    type: 'role',
+    role: 'pre-candidate',
+    previous: 'follower',
+    term: term(1),
+    reason: '',
+  } as const;
+  const listAlarms = (removals: ServiceStats['removals']) => {
+    const members = ['1', '2'].map((id) => member(id));
+    const { problems, events } = poll(
+      threeNodes({
+        1: { status: { lastIndex: 5_009, members }, stats: { peers: [peer], removals, events: [configure('12')] } },
+        2: { status: { lastIndex: 5_009, members } },
+        3: { status: { members }, stats: { events: [elect('1', 1), lostContact] } },
+      }),
+    );
+    return [...problems, ...events].flatMap(({ message }) => /gets no entries|lost contact/.exec(message) ?? []);
+  };
+
+  expect(listAlarms([])).toEqual(['gets no entries', 'lost contact']);
+  expect(listAlarms([{ index: logIndex(5), id: '3', url: 'http://node-3' }])).toEqual([]);
 });
