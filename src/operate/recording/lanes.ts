@@ -67,7 +67,7 @@ export function buildRecordedTimeline(
       if (leadership.node === lane.name) periods = addStepDown(periods, leadership, nodeEvents);
     for (const event of nodeEvents) if (event.type === 'started') periods = addRestart(periods, event, lane, listPolls);
     for (const span of unobservedSpans) if (!span.isReported) periods = replaceSpan(periods, span, []);
-    return { ...lane, periods };
+    return { ...lane, periods: extendToRemovals({ ...lane, periods }, listPolls, listEvents) };
   });
   return { lanes: alignContactLosses(lanes, observed), steps: timeline.steps.filter(endsAfterStart) };
 }
@@ -107,6 +107,23 @@ function replaceSpan(
       .filter((each) => each.toMs > toMs)
       .map((each) => (each.fromMs < toMs ? { ...each, fromMs: toMs } : each)),
   ]);
+}
+
+/** A follower is a member until its removal, which is later than the last poll that listed it. */
+function extendToRemovals(
+  lane: Lane,
+  listPolls: ListPolls,
+  listEvents: ListAround<ClusterEvent>,
+): readonly PhasePeriod[] {
+  return lane.periods.map((period, i) => {
+    if (period.phase === 'leader' || lane.periods[i + 1]?.fromMs === period.toMs) return period;
+    const [next] = listPolls({ fromMs: period.toMs, toMs: Number.POSITIVE_INFINITY });
+    if (next === undefined || findLaneNode(next, lane) !== undefined) return period;
+    const removal = listEvents({ fromMs: period.toMs, toMs: next.atMs }).findLast(
+      ({ type }) => type === 'configuration',
+    );
+    return { ...period, toMs: Math.max(period.toMs, removal?.atMs ?? 0) };
+  });
 }
 
 /** A node measures its own pause exactly, while polls misdate it and miss a short one. */
