@@ -89,19 +89,23 @@ function describeDurations({ durationsMs, reason }: NodeFailure): string {
   return shortest === longest ? `for ${longest}` : `for ${shortest} to ${longest}`;
 }
 
+export function isSeamlessTakeover(gap: ServiceGap, { refusedSpans }: WriteInterruptions): boolean {
+  const { previousLeader, nextLeader, fromMs, toMs } = gap;
+  if (!previousLeader || !nextLeader || nextLeader.name === previousLeader.name) return false;
+  return toMs - fromMs < NOTICEABLE_GAP_MS && !refusedSpans.some((each) => overlaps(each, gap));
+}
+
 /** Describes a service gap that no node failure explains. `events` are newest first. */
 export function describeUnexplainedGap(
   gap: ServiceGap,
   interruptions: WriteInterruptions,
   events: readonly ClusterEvent[],
 ): string {
-  const { previousLeader, nextLeader, fromMs, toMs } = gap;
+  const { previousLeader, nextLeader, fromMs } = gap;
   const outcomeText = describeGapOutcome(gap, interruptions);
   if (previousLeader === undefined) return outcomeText;
-  const isSeamless =
-    toMs - fromMs < NOTICEABLE_GAP_MS && !interruptions.refusedSpans.some((each) => overlaps(each, gap));
-  if (nextLeader !== undefined && nextLeader.name !== previousLeader.name && isSeamless)
-    return `${nextLeader.name} took over from ${previousLeader.name}. Writes were still possible.`;
+  if (isSeamlessTakeover(gap, interruptions))
+    return `${nextLeader?.name} took over from ${previousLeader.name}. Writes were still possible.`;
   // Only the node itself knows why it stepped down.
   const next = events.findLast(
     ({ type, node, atMs, term }) =>

@@ -17,6 +17,8 @@ export type RecordedPhase = Phase | 'restarted';
 /** An interval during which some nodes were out of service for the same reason. Times are Unix times. */
 export interface NodeFailure {
   readonly fromMs: number;
+  /** When the last of the nodes failed, if there are several. */
+  readonly lastFromMs?: number;
   /** When the last of the nodes recovered. Undefined if one never did. */
   readonly toMs: number | undefined;
   readonly names: readonly string[];
@@ -125,6 +127,7 @@ function groupSimultaneous(outages: readonly NodeFailure[]): readonly NodeFailur
     else
       groups[groupPosition] = {
         ...group,
+        lastFromMs: fromMs,
         names: [...group.names, ...names],
         durationsMs: [...group.durationsMs, ...outage.durationsMs],
         toMs: toMs === undefined ? undefined : Math.max(toMs, group.toMs ?? toMs),

@@ -12,14 +12,14 @@ import type { TimeSpan } from '../health/leaderships.ts';
 import type { ClusterEvent, ClusterOverview, NodeOverview, Problem, ProblemCode } from '../health/overview.ts';
 import { classifyPhase } from '../monitor/timeline/phase.ts';
 import type { Lane } from '../monitor/timeline/timeline.ts';
-import { describeNodeFailure, describeUnexplainedGap, type ServiceGap } from './describe-failure.ts';
 import {
-  findNodeFailures,
-  isOutagePhase,
-  type NodeFailure,
-  type OutagePhase,
-  type RecordedPeriod,
-} from './failures.ts';
+  describeNodeFailure,
+  describeUnexplainedGap,
+  isSeamlessTakeover,
+  type ServiceGap,
+} from './describe-failure.ts';
+import { describePhases } from './describe-phases.ts';
+import { findNodeFailures, isOutagePhase, type NodeFailure, type RecordedPeriod } from './failures.ts';
 import {
   ELECTION_MS_MAX,
   findLeadershipPeriods,
@@ -54,7 +54,9 @@ export function buildNarrative(
       !unobservedSpans.some((span) => !span.isReported && overlaps(span, gap)),
   );
   const clusterEvents = listAllEvents(overviews).filter(({ atMs }) => atMs > first.atMs);
-  const faults = clusterEvents.filter(({ type }) => type === 'fault');
+  const faults = clusterEvents
+    .filter(({ type }) => type === 'fault')
+    .map((fault, i, all) => ({ ...fault, atMs: findEffectTime(fault, all[i - 1], lanes) }));
   const unexplainedGaps = new Set(gaps);
   const failureEvents = findNodeFailures(lanes, overviews, leaderships).map((failure): NarrativeEvent => {
     const gap = gaps.find((each) => unexplainedGaps.has(each) && didCauseGap(failure, each, lanes.length));
@@ -73,7 +75,7 @@ export function buildNarrative(
     ...unobservedSpans.map(describeUnobservedSpan),
     ...failureEvents,
     ...[...unexplainedGaps].map((gap) => ({
-      atMs: gap.fromMs,
+      atMs: isSeamlessTakeover(gap, interruptions) ? gap.toMs : gap.fromMs,
       text: describeUnexplainedGap(gap, interruptions, clusterEvents),
     })),
     ...interruptions.unknownSpans.map(describeUnknownSpan),
@@ -90,9 +92,25 @@ export function buildNarrative(
 /** A failure is dated to the last contact with the node, which can be this long before the fault that caused it. */
 const FAULT_LAG_MS_MAX = 500;
 
-/** Returns the start of a failure, or the time of the nearest fault if that follows shortly. */
+/** A kill or a pause is logged before its signal is sent. Returns when it had stopped its nodes, if before `next`. */
+function findEffectTime(
+  { atMs, message }: ClusterEvent,
+  next: ClusterEvent | undefined,
+  lanes: readonly Lane[],
+): number {
+  const [, allBut, names = '', verb] = /^(all nodes but )?(.+) (?:is|are) (paused|killed)\b/.exec(message) ?? [];
+  const window = { fromMs: atMs, toMs: Math.min(atMs + ELECTION_MS_MAX, next?.atMs ?? Number.POSITIVE_INFINITY) };
+  const outages = lanes
+    .filter(({ name }) => names.split(', ').includes(name) === (allBut === undefined))
+    .map(({ periods }) =>
+      periods.find((each) => each.phase === (verb === 'paused' ? verb : 'down') && overlaps(each, window)),
+    );
+  return Math.max(atMs, ...outages.map((each) => each?.fromMs ?? atMs));
+}
+
+/** Returns when all nodes of a failure had failed, or the time of the nearest fault if that follows shortly. */
 function findListingTime(
-  { fromMs, toMs = Number.POSITIVE_INFINITY }: NodeFailure,
+  { fromMs: firstMs, lastFromMs: fromMs = firstMs, toMs = Number.POSITIVE_INFINITY }: NodeFailure,
   faults: readonly ClusterEvent[],
 ): number {
   const [lagMs = 0] = faults.map(({ atMs }) => atMs - fromMs).sort((a, b) => Math.abs(a) - Math.abs(b));
@@ -108,9 +126,11 @@ function findServiceGaps(
   const leaderGaps = [undefined, ...leaderships].flatMap((previous, i): readonly ServiceGap[] => {
     const successor = leaderships[i];
     const span = { fromMs: previous?.toMs ?? recordingSpan.fromMs, toMs: successor?.fromMs ?? recordingSpan.toMs };
-    // A gap precedes the first leader and follows each former leader. `nextPhase` is set if a leadership has ended.
+    // A gap precedes the first leader and follows each former leader. One that was removed has no `nextPhase`.
     const isLeaderGap =
-      previous === undefined ? successor !== undefined && span.toMs > span.fromMs : previous.nextPhase !== undefined;
+      previous === undefined
+        ? successor !== undefined && span.toMs > span.fromMs
+        : successor !== undefined || previous.nextPhase !== undefined;
     return isLeaderGap ? [{ ...span, previousLeader: previous, nextLeader: successor }] : [];
   });
   const withoutLeaderChange = refusedSpans.filter((each) => !leaderGaps.some((gap) => overlaps(each, gap)));
@@ -150,7 +170,9 @@ function describeEnd(last: ClusterOverview): NarrativeEvent {
   else if (laggingNodes.length > 0)
     sentences.push(`${joinWithAnd(laggingNodes.map(getNodeLabel))} had not caught up yet.`);
   else if (outageSentences.length === 0)
-    sentences.push(`All ${pluralize(nodes.length, 'node')} are running and up to date.`);
+    sentences.push(
+      nodes.length === 1 ? 'The node is running.' : `All ${nodes.length} nodes are running and up to date.`,
+    );
   return { atMs, text: [...sentences, describeWriteAvailability(last)].join(' ') };
 }
 
@@ -162,23 +184,12 @@ function isBehind({ lagMs, lagEntries }: NodeOverview): boolean {
   return lagMs === null ? (lagEntries ?? 0) >= LAG_THRESHOLD_ENTRIES : lagMs >= LAG_THRESHOLD_MS;
 }
 
-const OUTAGE_PHRASES: Readonly<Record<OutagePhase, readonly [one: string, several: string]>> = {
-  down: ['is down', 'are down'],
-  paused: ['is paused', 'are paused'],
-  silent: ['does not answer', 'do not answer'],
-  starting: ['is starting', 'are starting'],
-  'no-contact': ['has no contact with the leader', 'have no contact with the leader'],
-};
-
 function describeOutages(overview: ClusterOverview): readonly string[] {
-  return Object.entries(OUTAGE_PHRASES).flatMap(([phase, [one, several]]) => {
-    // Without a leader, no node has contact with one, so that is not worth mentioning.
-    if (phase === 'no-contact' && overview.leader === null) return [];
-    const names = overview.nodes
-      .filter((node) => !node.isUnobserved && classifyPhase(node, overview) === phase)
-      .map(getNodeLabel);
-    return names.length === 0 ? [] : [`${joinWithAnd(names)} ${names.length === 1 ? one : several}.`];
-  });
+  const nodes = overview.nodes.filter((node) => !node.isUnobserved);
+  return describePhases(
+    nodes.map((node) => [getNodeLabel(node), classifyPhase(node, overview)]),
+    overview.leader !== null,
+  );
 }
 
 function describeUnknownSpan({ fromMs, toMs }: TimeSpan): NarrativeEvent {
@@ -276,7 +287,7 @@ export function buildHeadline(lanes: readonly Lane[], overviews: readonly Cluste
       `For ${formatDuration(sum(unknownSpans.map(getDurationMs)), 'precise')}, write availability is unknown.`,
     );
   if (overviews.at(-1)?.writes === 'refused') sentences.push('At the end, writes were unavailable.');
-  sentences.push(`${describeLeaderChanges(findLeadershipPeriods(lanes).length)} in ${formatDuration(recordedMs)}.`);
+  sentences.push(`${describeLeaderChanges(findLeadershipPeriods(lanes))} in ${formatDuration(recordedMs)}.`);
   const unobservedMs = sum(findUnobservedSpans(overviews).map(getDurationMs));
   if (unobservedMs > 0)
     sentences.push(`Nothing was recorded for ${formatDuration(unobservedMs, 'precise')} of that time.`);
@@ -296,10 +307,10 @@ function describeRefusals(durationsMs: readonly number[], hasUnknownSpans: boole
   return `Writes were unavailable for ${total}${durationsMs.length > 1 ? ` in total${longestNote}` : ''}.`;
 }
 
-function describeLeaderChanges(leadershipCount: number): string {
-  if (leadershipCount === 0) return 'There was no leader';
-  if (leadershipCount === 1) return 'The leader did not change';
-  return `The leader changed ${leadershipCount === 2 ? 'once' : pluralize(leadershipCount - 1, 'time')}`;
+function describeLeaderChanges(leaderships: readonly LeadershipPeriod[]): string {
+  if (leaderships.length === 0) return 'There was no leader';
+  const count = leaderships.slice(1).filter(({ name }, i) => name !== leaderships[i]?.name).length;
+  return count === 0 ? 'The leader did not change' : `The leader changed ${count === 1 ? 'once' : `${count} times`}`;
 }
 
 function getDurationMs({ fromMs, toMs }: TimeSpan): number {
