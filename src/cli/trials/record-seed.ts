@@ -10,7 +10,8 @@ import { SIM_POLL_INTERVAL_MS, type SimulationOptions, type SimView, simulate } 
 
 /** Simulates one seed, and writes a recording that `raft top --replay` can show. Errors: those of `RecordingWriter`. */
 export async function recordSeed(file: string, options: SimulationOptions): Promise<void> {
-  const writer = new RecordingWriter(file, { version: VERSION, intervalMs: SIM_POLL_INTERVAL_MS, utcOffsetMinutes: 0 });
+  const header = { version: VERSION, intervalMs: SIM_POLL_INTERVAL_MS, utcOffsetMinutes: 0, seed: options.seed };
+  const writer = new RecordingWriter(file, header);
   try {
     await simulate({ ...options, watch: (view) => writer.add(toClusterOverview(view)) });
   } finally {

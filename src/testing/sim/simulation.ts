@@ -369,7 +369,9 @@ class Simulation implements LivenessContext {
 
   #recordFault(label: string, description: string): void {
     this.#log(`${label}: ${description}`);
-    this.#injectedFaults.push({ atMs: this.#getWallMs(), description });
+    // There may be no others. The transcript keeps its wording, because it is hashed.
+    const text = description.replace(/^\S+ and all others/, 'all nodes');
+    this.#injectedFaults.push({ atMs: this.#getWallMs(), description: text });
   }
 
   /** Statistics are too costly to build at every poll, but each report comes with a log line. */
