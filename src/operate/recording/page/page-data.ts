@@ -2,14 +2,15 @@ import { SECOND_MS } from '../../../lib/time.ts';
 import { mergeBusyHosts } from '../../health/busy-hosts.ts';
 import type { TimeSpan } from '../../health/leaderships.ts';
 import type { ClusterOverview } from '../../health/overview.ts';
-import type { ThroughputStep } from '../../monitor/timeline/timeline.ts';
+import { classifyPhase } from '../../monitor/timeline/phase.ts';
+import type { Lane, ThroughputStep } from '../../monitor/timeline/timeline.ts';
 import { findLaneNode } from '../../monitor/timeline/timeline.ts';
 import type { RecordedPeriod, RecordedPhase } from '../failures.ts';
 import type { RecordingHeader } from '../format.ts';
 import { findWriteInterruptions } from '../interruptions.ts';
 import { buildRecordedTimeline } from '../lanes.ts';
 import { buildHeadline, buildNarrative, type NarrativeEvent } from '../narrative.ts';
-import { omitPollsBeforeTunnel } from '../polls.ts';
+import { omitPollsBeforeTunnel, omitRemovedNodes } from '../polls.ts';
 
 /** The data embedded in the recording page. All times except `fromMs` are milliseconds since `fromMs`. */
 export interface PageData {
@@ -30,13 +31,16 @@ export interface PageData {
   readonly writes: readonly (readonly [toMs: number, perSecond: number | null])[];
   /** One frame for each poll of the cluster. */
   readonly frames: readonly PageFrame[];
-  /** The distinct problem summaries. Frames refer to them by position. */
-  readonly remarks: readonly string[];
+  /** The distinct findings of the polls. Frames refer to them by position. */
+  readonly remarks: readonly PageRemark[];
   /** The distinct sets of blocked links. Frames refer to them by position. */
   readonly cuts: readonly (readonly PageBlockedLink[])[];
 }
 
 export type PageSpan = readonly [fromMs: number, toMs: number];
+
+/** A poll's problems, and the state in which it found them. `phases` is in lane order, joined by commas. */
+export type PageRemark = readonly [problems: string, phases: string, writes: ClusterOverview['writes']];
 
 /** One node's row in the timeline. */
 export interface PageLane {
@@ -76,7 +80,7 @@ export function buildPageData(header: RecordingHeader, allOverviews: readonly Cl
     term,
   ];
   const { refusedSpans, unknownSpans } = findWriteInterruptions(lanes, overviews);
-  const remarks = new InternTable<string>();
+  const remarks = new InternTable<PageRemark>();
   const cuts = new InternTable<readonly PageBlockedLink[]>();
   const findLanePosition = (id: string) => lanes.findIndex((lane) => lane.id === id);
   return {
@@ -90,9 +94,9 @@ export function buildPageData(header: RecordingHeader, allOverviews: readonly Cl
     refused: toPageSpans(refusedSpans),
     unknown: toPageSpans(unknownSpans),
     writes: collectWriteRates(steps).map(([toMs, perSecond]) => [toOffsetMs(toMs), perSecond]),
-    frames: overviews.map((overview) => [
+    frames: omitRemovedNodes(overviews).map((overview) => [
       toOffsetMs(overview.atMs),
-      remarks.intern(summarizeProblems(overview)),
+      remarks.intern(buildRemark(overview, lanes)),
       cuts.intern(
         (overview.cutLinks ?? []).map(
           ({ from, to }): PageBlockedLink => [findLanePosition(from), findLanePosition(to)],
@@ -113,11 +117,13 @@ export function buildPageData(header: RecordingHeader, allOverviews: readonly Cl
 
 const PROBLEMS_SHOWN_MAX = 3;
 
-function summarizeProblems(overview: ClusterOverview): string {
+function buildRemark(overview: ClusterOverview, lanes: readonly Lane[]): PageRemark {
   const messages = mergeBusyHosts(overview)
     .slice(0, PROBLEMS_SHOWN_MAX)
     .map(({ message }) => message);
-  return messages.join(' ');
+  const nodes = lanes.map((lane) => findLaneNode(overview, lane));
+  const phases = nodes.map((node) => (node && !node.isUnobserved ? classifyPhase(node, overview) : ''));
+  return [messages.join(' '), phases.join(), overview.writes];
 }
 
 /** An interval without a write rate takes the next known rate, because that measurement spans the interval too. */

@@ -17,7 +17,6 @@ export function renderRecordingPage(data: PageData): string {
 <style>${style}</style>
 <header><h1></h1><p id="about"></p></header>
 <main>
-  <section id="story"><h2>What happened</h2><ol></ol></section>
   <section id="stage">
     <div id="timeline">
       <div id="names"></div>
@@ -34,6 +33,7 @@ export function renderRecordingPage(data: PageData): string {
       <div id="logs"><h2>Log replication</h2><ul></ul><p>Each bar shows the end of a log. Committed entries are filled.</p></div>
     </div>
   </section>
+  <section id="story"><h2>What happened</h2><ol></ol></section>
 </main>
 <noscript>This page needs JavaScript.</noscript>
 <script type="application/json" id="data">${json}</script>

@@ -76,7 +76,7 @@ export function renderElectionMarks(data: PageData): readonly HTMLElement[] {
 
 function positionBox({ spanMs }: PageData, box: HTMLElement, fromMs: number, toMs: number): HTMLElement {
   box.style.left = `${(100 * fromMs) / spanMs}%`;
-  if (toMs > fromMs) box.style.width = `${(100 * (toMs - fromMs)) / spanMs}%`;
+  box.style.width = `${(100 * (toMs - fromMs)) / spanMs}%`;
   return box;
 }
 

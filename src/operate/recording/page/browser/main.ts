@@ -22,7 +22,7 @@ import {
   toTimelinePercent,
 } from './lanes.ts';
 import { renderLogBars } from './logs.ts';
-import { describeWritesAt, findFramePosition, findPeriodsAt } from './time-lookup.ts';
+import { describeStateAt, findFramePosition, findPeriodsAt } from './time-lookup.ts';
 
 const data: PageData = JSON.parse(requireElement('#data').textContent ?? '');
 const { spanMs, moments, lanes, header } = data;
@@ -51,7 +51,8 @@ const eventLinks = moments.map(({ atMs, text }) => {
   link.addEventListener('click', () => {
     stopPlayback();
     showTime(atMs);
-    requireElement('#stage').scrollIntoView({ block: 'nearest' });
+    // In a narrow window, show as much of the stage as leaves the event in view.
+    for (const element of [requireElement('#stage'), link]) element.scrollIntoView({ block: 'nearest' });
   });
   return link;
 });
@@ -62,8 +63,8 @@ function renderStaticContent(): void {
   requireElement('h1').textContent = data.headline.replace(/(\d) s\b/g, '$1\u00a0s');
   const nodeCountText = lanes.length === 1 ? '1 node' : `${lanes.length} nodes`;
   const times = `${formatPageTime(data, 0)} to ${formatPageTime(data, spanMs)}`;
-  requireElement('#about').textContent =
-    `${formatPageDate(data)}, ${times}. ${nodeCountText}. Recorded by raft ${header.version}.`;
+  const origin = header.seed === undefined ? formatPageDate(data) : `Simulation of seed ${header.seed}`;
+  requireElement('#about').textContent = `${origin}, ${times}. ${nodeCountText}. Recorded by raft ${header.version}.`;
   requireElement('#story ol').append(...eventLinks.map((link) => createHtmlElement('li', '', link)));
   const { chart, max } = renderWriteChart(data);
   requireElement('#names').append(...lanes.map(({ name }) => createHtmlElement('span', '', name)));
@@ -100,20 +101,18 @@ function showTime(atMs: number): void {
   requireElement('#now').textContent = timeText;
   const framePosition = findFramePosition(data, positionMs);
   const periods = findPeriodsAt(data, positionMs);
-  const writesText = describeWritesAt(data, positionMs);
-  const renderKey = `${framePosition} ${writesText} ${periods.map((period) => period?.[0]).join()}`;
+  const text = describeStateAt(data, positionMs);
+  const currentEventPosition = moments.findLastIndex((moment) => moment.atMs <= positionMs);
+  const renderKey = `${framePosition} ${currentEventPosition} ${text} ${periods.map((period) => period?.[0]).join()}`;
   if (renderKey === lastRenderKey) return;
   lastRenderKey = renderKey;
-  // A frame refers by position to the tables `remarks` (problem texts) and `cuts` (blocked links).
-  const [, problemTextId = 0, blockedLinksId = 0] = data.frames[framePosition] ?? [];
-  const text = `${writesText} ${data.remarks[problemTextId] ?? ''}`.trim();
+  const blockedLinksId = data.frames[framePosition]?.[2] ?? 0;
   requireElement('#remark').textContent = text;
   requireElement('#circle').replaceChildren(renderNodeCircle(data, periods, data.cuts[blockedLinksId] ?? []));
   requireElement('#logs ul').replaceChildren(...renderLogBars(data, framePosition, periods));
   const states = periods.flatMap((period, i) => (period ? [`${lanes[i]?.name}: ${PHASE_LABELS[period[2]].name}`] : []));
   timelineTrack.setAttribute('aria-valuenow', String(Math.round(positionMs / 1_000)));
   timelineTrack.setAttribute('aria-valuetext', `${timeText}. ${states.join(', ')}. ${text}`);
-  const currentEventPosition = moments.findLastIndex((moment) => moment.atMs <= positionMs);
   for (const [i, link] of eventLinks.entries()) link.toggleAttribute('aria-current', i === currentEventPosition);
 }
 
@@ -192,7 +191,7 @@ function addEventListeners(): void {
 /** Seeks to the time in the URL fragment, such as `#t=12.5`. */
 function showTimeFromUrl(): void {
   const seconds = Number(/^#t=([\d.]+)$/.exec(location.hash)?.[1]);
-  if (Number.isFinite(seconds)) showTime(seconds * 1_000);
+  if (Number.isFinite(seconds)) showTime(Math.round(seconds * 1_000));
 }
 
 renderStaticContent();

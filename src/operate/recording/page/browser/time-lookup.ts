@@ -2,7 +2,8 @@
 // cluster, a lane is one node's history, and a period is a part of a lane in which the node's state stays the same.
 
 import { findFirstPosition } from '../../../../lib/binary-search.ts';
-import type { PageData, PageFrame, PagePeriod } from '../page-data.ts';
+import { describePhases } from '../../describe-phases.ts';
+import type { PageData, PageFrame, PagePeriod, PageSpan } from '../page-data.ts';
 
 /** Returns each node's period at `offsetMs`, or undefined if it is not a member or its state is unknown. */
 export function findPeriodsAt({ lanes, spanMs }: PageData, offsetMs: number): readonly (PagePeriod | undefined)[] {
@@ -12,11 +13,38 @@ export function findPeriodsAt({ lanes, spanMs }: PageData, offsetMs: number): re
   });
 }
 
-export function describeWritesAt({ refused, unknown, spanMs }: PageData, offsetMs: number): string {
-  const containsTime = ([fromMs, toMs]: PageData['refused'][number]) =>
-    fromMs <= offsetMs && (offsetMs < toMs || toMs === spanMs);
-  if (refused.some(containsTime)) return 'Writes are not possible.';
-  return unknown.some(containsTime) ? 'It is unknown whether writes are possible.' : 'Writes are accepted.';
+const WRITES_SENTENCES = {
+  accepted: 'Writes are accepted.',
+  refused: 'Writes are not possible.',
+  unknown: 'It is unknown whether writes are possible.',
+};
+
+/** Describes what the diagram shows at `offsetMs`. A poll's problems are quoted only if it found that same state. */
+export function describeStateAt(data: PageData, offsetMs: number): string {
+  const phases = findPeriodsAt(data, offsetMs).map((period) => period?.[2]);
+  const [problems, polledPhases, polledWrites] =
+    data.remarks[data.frames[findFramePosition(data, offsetMs)]?.[1] ?? 0] ?? [];
+  const isPolled = polledPhases === phases.join();
+  const containsTime = ([fromMs, toMs]: PageSpan) => fromMs <= offsetMs && (offsetMs < toMs || toMs === data.spanMs);
+  const hasLeader = phases.includes('leader');
+  const classifyWrites = () => {
+    if (data.refused.some(containsTime)) return 'refused';
+    if (data.unknown.some(containsTime)) return 'unknown';
+    // The spans leave out brief gaps, and may begin later than the failure that the diagram shows.
+    if (!hasLeader) return phases.includes('silent') ? 'unknown' : 'refused';
+    const running = phases.filter((phase) => phase === 'leader' || phase === 'follower' || phase === 'no-contact');
+    if (2 * running.length > phases.filter(Boolean).length) return 'accepted';
+    // Only a poll knows which of the nodes vote.
+    return (isPolled && polledWrites) || 'unknown';
+  };
+  const writes = classifyWrites();
+  if (isPolled && polledWrites === writes && problems) return `${WRITES_SENTENCES[writes]} ${problems}`;
+  const outages = describePhases(
+    data.lanes.map(({ name }, i) => [name, phases[i]]),
+    hasLeader,
+  );
+  const leaderNote = hasLeader || writes === 'unknown' ? [] : ['There is no leader.'];
+  return [WRITES_SENTENCES[writes], ...outages, ...leaderNote].join(' ');
 }
 
 /** Returns the position of the frame to show at `offsetMs`: the first one at or after that time. */
