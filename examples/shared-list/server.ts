@@ -5,47 +5,56 @@ import { readFileSync } from 'node:fs';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { connect, createClient, type RaftError } from '../../src/index.ts';
+import { connect, type RaftError } from '../../src/index.ts';
 import { type Change, list } from './list.ts';
+import type { NodeState, Report } from './node.ts';
 
 const [port = '7800', directory = `demo-data/list-${port}`] = process.argv.slice(2);
 const servers = [1, 2, 3].map((id) => `127.0.0.1:${Number(port) + id}`);
-const { commands } = connect(list, { servers });
-const admin = createClient({ servers });
-const nodes = new Map<number, ChildProcess>();
-/** The changes that the nodes have reported, as server-sent events. */
-const events: string[] = [];
-/** For each browser, how many events it had seen when it connected. */
-const browsers = new Map<ServerResponse, number>();
-/** Changes are saved one after another, so that an older text never replaces a newer one. */
+const children = new Map<number, ChildProcess>();
+const nodes: NodeState[] = servers.map(() => ({ state: 'down' }));
+let client = connect(list, { servers });
+/** The newest list that a node has reported, or null before the first report. */
+let changes: Change[] | null = null;
+/** The ids of the changes that are being saved. They take turns, because one may replace another. */
+const queued = new Set<string>();
 let saving = Promise.resolve();
 
 function forkNode(id: number): void {
-  const args = [`${directory}/node${id}`, `127.0.0.1:${Number(port) + id}`, ...servers];
-  if (nodes.has(id)) return;
-  const child = fork(new URL('node.ts', import.meta.url), args).once('exit', () => nodes.delete(id));
-  nodes.set(id, child.on('message', publish));
-}
-
-/** Every node reports every change, in order. The first report counts. */
-function publish({ position, change }: { position: number; change: Change }): void {
-  if (position < events.length) return;
-  events.push(`id: ${position + 1}\ndata: ${JSON.stringify(change)}\n\n`);
-  for (const [browser, seenCount] of browsers) if (position >= seenCount) browser.write(events[position]);
-}
-
-/** The client retries through an election, but gives up without a majority. Saving a change twice does no harm. */
-async function save(change: Change): Promise<void> {
-  await commands.save(change).catch(async ({ code }: RaftError) => {
-    if (code !== 'bad-request' && code !== 'too-large') await sleep(200).then(() => save(change));
+  const listen = servers[id - 1];
+  if (listen === undefined || children.has(id)) return;
+  const child = fork(new URL('node.ts', import.meta.url), [`${directory}/node${id}`, listen, ...servers]);
+  children.set(id, child);
+  nodes[id - 1] = { state: 'starting' };
+  child.on('message', (report: Report) => {
+    if ('state' in report) nodes[id - 1] = report;
+    else if (report.changes.length >= (changes?.length ?? 0)) changes = report.changes;
+    // Most nodes have no data, so this is a new cluster.
+    if (nodes.filter(({ state }) => state === 'waiting').length > 1) changes = [];
+  });
+  child.once('close', () => {
+    children.delete(id);
+    nodes[id - 1] = { state: 'down' };
   });
 }
 
-async function describeNodes(): Promise<readonly object[]> {
-  return (await admin.statusAll()).map((report, position) => {
-    if (!nodes.has(position + 1)) return { state: 'down' };
-    if (report.type !== 'status') return { state: 'starting' };
-    return { state: report.status.role, index: report.status.commitIndex };
+/** Browsers send a change again and again, until they find it in the list. */
+function enqueue(change: Change): void {
+  if (typeof change.value !== 'string' && change.value !== null) throw new Error('An item must be a text.');
+  if (queued.has(change.id)) return;
+  queued.add(change.id);
+  saving = saving.then(() => save(change)).finally(() => queued.delete(change.id));
+}
+
+/** The client retries through an election, but gives up without a majority. */
+async function save(change: Change): Promise<void> {
+  await client.commands.save(change).catch(async ({ code }: RaftError) => {
+    // A client stays with the cluster that it found first.
+    if (code === 'configuration') {
+      client.close();
+      client = connect(list, { servers });
+    }
+    if (code !== 'bad-request' && code !== 'too-large') await sleep(200).then(() => save(change));
   });
 }
 
@@ -54,22 +63,16 @@ function isFromOwnPage({ headers: { host = '', origin } }: IncomingMessage): boo
   return /^(localhost|127\.0\.0\.1)(:\d+)?$/.test(host) && (origin === undefined || origin === `http://${host}`);
 }
 
+/** No request is held open: all tabs of a browser share six connections. */
 async function respond(request: IncomingMessage, response: ServerResponse): Promise<void> {
   const [, action, id] = (request.url ?? '').split('/');
   if (!isFromOwnPage(request)) response.writeHead(403).end(`Open http://localhost:${port}\n`);
   else if (request.method === 'POST') {
-    const change = action === 'save' && JSON.parse(await text(request));
-    if (change) saving = saving.then(() => save(change));
+    if (action === 'save') for (const change of JSON.parse(await text(request))) enqueue(change);
     if (action === 'start') forkNode(Number(id));
-    if (action === 'kill') nodes.get(Number(id))?.kill('SIGKILL');
+    if (action === 'kill') children.get(Number(id))?.kill('SIGKILL');
     response.end();
-  } else if (action === 'changes') {
-    response.writeHead(200, { 'content-type': 'text/event-stream' }).write('retry: 500\n\n');
-    const seenCount = Number(request.headers['last-event-id'] ?? 0);
-    for (const event of events.slice(seenCount)) response.write(event);
-    browsers.set(response, seenCount);
-    response.once('close', () => browsers.delete(response));
-  } else if (action === 'nodes') response.end(JSON.stringify(await describeNodes()));
+  } else if (action === 'state') response.end(JSON.stringify({ nodes, changes }));
   else response.end(readFileSync(new URL('page.html', import.meta.url)));
 }
 
