@@ -24,7 +24,11 @@ export function findKvErrorMessage(response: Uint8Array): string | undefined {
 /** A node of the last release does not know the newest feature level, and takes its commands for invalid ones. */
 export function throwIfNodesLackLevel(command: Uint8Array, response: unknown): void {
   if (getField(getField(response, 'error'), 'code') !== 'bad-command' || getRequiredLevel(command) < LEVEL_MAX) return;
-  throw new RaftError('unsupported', 'The nodes run a release that lacks this feature. Nothing was done.', {
+  throw createOldNodesError();
+}
+
+export function createOldNodesError(): RaftError {
+  return new RaftError('unsupported', 'The nodes run a release that lacks this feature. Nothing was done.', {
     suggestions: [suggestFinishUpgrade('turns it on, once all nodes are upgraded')],
   });
 }

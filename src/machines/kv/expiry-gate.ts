@@ -2,7 +2,7 @@
 
 import { isBytes } from '../../lib/bytes.ts';
 import { RaftError, toRaftError } from '../../lib/errors.ts';
-import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
+import { TRANSACTION_ITEMS_MAX, USAGE_KEYS_MAX } from '../../lib/limits.ts';
 import { isSparedKey } from '../../lib/reserved-prefix.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import type { GatedRequest, MachineHost, RequestGate } from '../../raft/machine-service.ts';
@@ -118,10 +118,11 @@ export class ExpiryGate implements RequestGate {
       }
   }
 
-  /** Looks as far as the page of a list reaches, or else as far as a prefix can be deleted. */
+  /** Looks as far as the page of a list or the step of a count reaches, or else as far as a prefix can be deleted. */
   *#listDueUnder(prefix: string, request: ParsedRequest, moment: Moment): Generator<KeyTimer> {
     const table = this.#deps.table.items;
-    const page = request.op === 'list' ? request : undefined;
+    const step = request.op === 'usage' ? { after: request.after, limit: USAGE_KEYS_MAX } : undefined;
+    const page = request.op === 'list' ? request : step;
     let liveKeyCount = 0;
     for (const key of table.listKeys(prefix, page?.after ?? prefix)) {
       if (page ? key === page.after : isSparedKey(key, prefix)) continue;

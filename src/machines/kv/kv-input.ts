@@ -7,7 +7,7 @@ import { explainProblem } from './invalid-field.ts';
 import { parseKvCommand, tryParseOnlyQuery } from './kv-command.ts';
 import { type CommandInputProblem, normalizeCommand } from './normalize-command.ts';
 import { isRead, type KvQuery } from './operations.ts';
-import type { KvProblem, LeaseQuery } from './protocol.ts';
+import type { KvProblem, OnlyQuery } from './protocol.ts';
 
 /** Implements `StateMachine.correctCommand`. */
 export function correctKvCommand(command: Uint8Array, isLine: boolean): Uint8Array {
@@ -18,7 +18,7 @@ export function correctKvCommand(command: Uint8Array, isLine: boolean): Uint8Arr
 }
 
 /** Throws `machine-error` for an invalid query. */
-export function parseKvQuery(query: Uint8Array): KvQuery | LeaseQuery {
+export function parseKvQuery(query: Uint8Array): KvQuery | OnlyQuery {
   const onlyQuery = tryParseOnlyQuery(query);
   if (onlyQuery?.ok === false) throw createInvalidQueryError(explainProblem(onlyQuery.problem, 'query', query));
   if (onlyQuery !== undefined) return onlyQuery.command;

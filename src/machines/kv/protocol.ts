@@ -92,8 +92,36 @@ export type LeaseQuery = LeaseUse &
     | { readonly op: 'locks'; readonly prefix: string; readonly after: string }
   );
 
+/** One step of summing the keys under `prefix`. `after` is the `next` of the previous step. */
+export interface UsageRequest {
+  readonly op: 'usage';
+  readonly prefix: string;
+  readonly after: string;
+  /** Smaller rows only count toward the total, except the first and the last, which other steps may continue. */
+  readonly minBytes: number;
+}
+
+export interface UsageSum {
+  readonly keys: number;
+  /** The estimated memory, which counts toward the state limit. */
+  readonly bytes: number;
+  /** How many of the keys have a deadline or a lease. */
+  readonly expiring: number;
+}
+
+export interface UsageRow extends UsageSum {
+  /** The whole prefix with its separator, or the whole key. */
+  readonly name: string;
+  readonly isKey: boolean;
+  /** The deadline of a key. */
+  readonly expiresAtMs?: number;
+}
+
+/** A request that never enters the log. */
+export type OnlyQuery = LeaseQuery | UsageRequest;
+
 /** A command or query before parsing, when a `lock` command may still omit `slots` (default: 1). */
-export type KvRequest = KvCommand | LeaseQuery | Omit<LockCommand, 'slots'>;
+export type KvRequest = KvCommand | OnlyQuery | Omit<LockCommand, 'slots'>;
 
 /** Encodes a request with its fields in the given order. Fields that are undefined are left out. */
 export function encodeKvRequest(request: KvRequest): Uint8Array {
@@ -155,6 +183,12 @@ interface ResponseFields {
     readonly beganMs?: number | undefined;
   };
   readonly locks: { readonly locks: readonly LockState[]; readonly more: boolean };
+  /** The rows are in key order. `next` is the last key of this step, if more keys follow. */
+  readonly usage: {
+    readonly rows: readonly UsageRow[];
+    readonly total: UsageSum & { readonly rows: number };
+    readonly next?: string;
+  };
 }
 
 export interface KvListItem {

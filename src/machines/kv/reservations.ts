@@ -21,7 +21,7 @@ import {
 import { createRejectionError, getLeaderHint } from '../../raft/rejection-errors.ts';
 import type { RequestOptions, ReservationRequest, ReservationResult } from '../../raft/service.ts';
 import { pollUntil } from '../../raft/waiting.ts';
-import { parseKvCommand } from './kv-command.ts';
+import { getRequiredLevel, parseKvCommand } from './kv-command.ts';
 import type { LeaseStore } from './lease-table.ts';
 import { encodeKvRequest } from './protocol.ts';
 
@@ -63,7 +63,7 @@ export class StopReservations {
     if (core.role !== 'leader') throw createRejectionError('not-leader', getLeaderHint(core));
     if (!containsId(listAllMembers(core.configuration), request.id))
       throw new RaftError('usage', `Node ${request.id} is not a member.`);
-    await requireLevel(this.#buildLockCommand(request, UNKNOWN_START_COUNT), options);
+    await requireLevel(getRequiredLevel(this.#buildLockCommand(request, UNKNOWN_START_COUNT)), options);
     // A node that has just crashed still counts as recently heard from, so require responses to new requests.
     const { nextRequestId } = core;
     // Require uncommitted entries too: a node whose disk hangs in their write still answers heartbeats for a while.

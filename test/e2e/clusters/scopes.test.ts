@@ -59,6 +59,7 @@ const USES: Record<Op, (name: string, lease: number) => { writes?: object[]; rea
   renew: (_, lease) => ({ leases: [{ leases: [lease] }] }),
   lease: (_, lease) => ({ leases: [{ lease }] }),
   locks: (prefix) => ({ reads: [{ prefix }] }),
+  usage: (prefix) => ({ reads: [{ prefix }] }),
 };
 
 /** Lists every such request, with every path that takes it. */
