@@ -29,6 +29,13 @@ export class RaftSessionStore extends session.Store {
   override destroy(id: string, done?: Done) {
     settle(this.#store.delete(this.#prefix + id), done);
   }
+  override length(done: Done<number>) {
+    settle(this.#store.count(this.#prefix), done);
+  }
+  override all(done: Done<SessionData[]>) {
+    const sessions = Array.fromAsync(this.#store.scan(this.#prefix), ({ value }) => JSON.parse(value));
+    settle(sessions, done);
+  }
   override clear(done?: Done) {
     settle(this.#store.deletePrefix(this.#prefix, { atomic: false }), done);
   }

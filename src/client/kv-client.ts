@@ -1,6 +1,7 @@
 import { createUsageError } from '../lib/errors.ts';
 import { readInteger, readKeyTtlMs } from '../lib/number-option.ts';
 import { CALL_OPTIONS, checkCall, READ_OPTIONS } from '../lib/sys/known-options.ts';
+import type { KvListItem } from '../machines/kv/protocol.ts';
 import { applyTransaction } from './apply-transaction.ts';
 import { BatchWriter } from './batch-writer.ts';
 import type {
@@ -18,7 +19,8 @@ import type {
 } from './client-types.ts';
 import { Coordinator } from './coordination/coordinator.ts';
 import type { KvCallOptions } from './coordination/kv-connection.ts';
-import { readKvListing } from './kv-list.ts';
+import { listKvItems, readKvListing } from './kv-list.ts';
+import { countKeys } from './kv-usage.ts';
 import { ADVICE, OPTION_NAMES } from './option-names.ts';
 import { requireStrings } from './wrong-types.ts';
 
@@ -45,9 +47,7 @@ export abstract class KvClient extends Coordinator implements KeyValueCalls {
   async getItem(key: string, options?: ReadOptions): Promise<Item | undefined> {
     checkCall('getItem', arguments, 1, READ_OPTIONS, ADVICE.get);
     const response = await this.track(this.send('get', requireStrings({ key }), options));
-    if (!response.found) return undefined;
-    const { value, index, expiresAtMs, lease } = response;
-    return { value, index, ...(expiresAtMs && { expiresAtMs }), ...(lease && { lease }) };
+    return response.found ? toItem(response) : undefined;
   }
 
   async put(key: string, value: string, options?: PutOptions): Promise<{ readonly index: number }> {
@@ -123,6 +123,17 @@ export abstract class KvClient extends Coordinator implements KeyValueCalls {
     return (await this.listAtIndex(prefix, options)).values;
   }
 
+  async *scan(prefix = '', options?: ReadOptions): AsyncIterable<Item & { readonly key: string }> {
+    checkCall('scan', arguments, 1, READ_OPTIONS);
+    for await (const item of listKvItems(this, { ...options, ...requireStrings({ prefix }) }))
+      yield { key: item.key, ...toItem(item) };
+  }
+
+  async count(prefix = '', options?: ReadOptions): Promise<number> {
+    checkCall('count', arguments, 1, READ_OPTIONS);
+    return await this.track(countKeys(this, requireStrings({ prefix }).prefix, options));
+  }
+
   async listAtIndex(prefix: string, options?: ListOptions): Promise<IndexedValues> {
     const limit = options?.limit === Number.POSITIVE_INFINITY ? undefined : readInteger('limit', options?.limit);
     const request = { ...options, ...requireStrings({ prefix }), limit };
@@ -131,4 +142,8 @@ export abstract class KvClient extends Coordinator implements KeyValueCalls {
     for await (const page of pages) for (const { key, value } of page) values.set(key, value);
     return { values, index };
   }
+}
+
+function toItem({ value, index, expiresAtMs, lease }: Omit<KvListItem, 'key'>): Item {
+  return { value, index, ...(expiresAtMs && { expiresAtMs }), ...(lease && { lease }) };
 }

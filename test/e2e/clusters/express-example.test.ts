@@ -167,7 +167,7 @@ describe('the session store', () => {
     expect((await visit('/read')).status).toBe(500);
   });
 
-  it('clears more than 10,000 sessions, and nothing else', async () => {
+  it('counts, lists and clears more than 10,000 sessions, and nothing else', async () => {
     const { store, signIn } = await startSessions('many/');
     const { read } = await signIn();
     await repeat(3, (batch) => {
@@ -175,7 +175,8 @@ describe('the session store', () => {
       return client.transaction({ changes: keys.map((key) => ({ op: 'put', key, value: '{}' })) });
     });
     await client.put('many-others', '');
-    expect((await client.list('many/')).size).toBe(10_201);
+    expect(await promisify(store.length.bind(store))()).toBe(10_201);
+    expect(await promisify(store.all.bind(store))()).toHaveLength(10_201);
 
     await promisify(store.clear.bind(store))();
 

@@ -7,7 +7,7 @@ const EXPECTED: readonly RegExp[] = [
   /^ServiceStats\.(electionTimeoutMs|applyBacklogMs|writes|contacts|watches|leases|locks) is now required$/,
   /^ServiceStats\.(snapshotIndex|membersBeforeEvents|transfers|moves|removals|electionsWon) is now required$/,
   /[rR]eplayMismatch.* is missing$|^there is no metric raft_replay_differs_index gauge$/,
-  /^\w+\(0\)\.(touch|incrementItem) is new, and required$/,
+  /^\w+\(0\)\.(touch|incrementItem|scan|count) is new, and required$/,
   /\.increment\(2\) can(not)? be IncrementOptions & /,
   // The manual leaves the members of `ServerOptions` and `Network` to the library.
   /^(ServerOptions|new Server\(0\))\.(machine\.|openStore\(\))/,
