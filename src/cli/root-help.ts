@@ -30,7 +30,7 @@ RUN A CLUSTER
 
 READ AND WRITE
   command, query              Write or read: the store, or your state machine
-  kv get|put|delete|list|txn  Keys (also: watch, increment, touch, cas, import)
+  kv get|put|delete|list|txn  Keys (also: watch, usage, import; see kv --help)
   lock NAME -- COMMAND        Run a command while holding a distributed lock
 
 MONITOR (also etcd)

@@ -27,6 +27,7 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   'kv get': ['read', 'fetch'],
   'kv delete': ['del', 'rm', 'remove', 'unset'],
   'kv list': ['ls', 'keys', 'scan', 'range'],
+  'kv usage': ['du', 'count', 'size'],
   'kv import': ['load'],
   'kv touch': ['expire', 'extend'],
   'cluster up': ['create', 'new', 'init', 'run', 'launch'],

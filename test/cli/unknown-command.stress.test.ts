@@ -76,7 +76,7 @@ const HARMLESS = new RegExp(
     'autocomplete.*|backup.*|bench|command|leader.*|lock|query|simulate|status|top',
     'cluster (add|heal|logs|resume|start|status|up)',
     'config (add|get|promote)',
-    'kv (cas|get|increment|list|put|watch)',
+    'kv (cas|get|increment|list|put|usage|watch)',
     'log (bisect|blame|diff|dump|export|inspect|salvage|state|stats|undelete|verify)',
     'node (may-stop|run)|recover plan|snapshot (inspect|save)|tls (init|issue|show)',
   ].join('|')})$`,

@@ -51,6 +51,7 @@ const DATA: Scenarios = {
   },
   'kv:touch': ({ check }) => check('kv touch count --ttl 1h', 'expires at'),
   'kv:list': ({ check }) => check('kv list shape', 'round'),
+  'kv:usage': ({ check }) => check('kv usage', 'Total: '),
   'kv:delete': ({ check }) => check('kv delete shape'),
   'kv:import': async ({ check, cwd }) => {
     await writeFile(join(cwd, 'keys.json'), '{"key":"size","value":"1"}');

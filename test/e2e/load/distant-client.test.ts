@@ -42,6 +42,7 @@ const ARGUMENTS: Record<string, readonly string[]> = {
   'kv:put': ['a', '1'],
   'kv:touch': ['color', '--ttl', '1h'],
   'kv:txn': ['--put', 'b=1'],
+  'kv:usage': [],
   command: ['put c 1'],
   query: ['get color'],
 };

@@ -40,6 +40,7 @@ it.each([
     query({ op: 'get', key: `raft/last-run/${key}` }),
     query({ op: 'list', prefix: key }),
     query({ op: 'locks', prefix: key }),
+    query({ op: 'usage', prefix: key }),
     command({ op: 'txn', conditions: [{ key, value: 'v' }], changes: [put('app/b')] }),
     command({ op: 'txn', conditions: [{ lock: key, token: 1 }], changes: [put('app/b')] }),
   );

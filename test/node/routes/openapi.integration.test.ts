@@ -291,6 +291,7 @@ it('the store takes and answers each operation as described, also with its error
     ['Query', { op: 'renew', leases: [lease, 999] }],
     ['Query', { op: 'lease', lease, waitMs: 0 }],
     ['Query', { op: 'locks', prefix: '', after: '' }],
+    ['Query', { op: 'usage', prefix: '', after: '', minBytes: 0 }],
     ['Command', { op: 'release', lease, lock: 'job' }],
     ['Command', { ...TXN, lease }, 'no-lease'],
   ] as const;
@@ -335,7 +336,7 @@ it('any node names an invalid field, and the replicated response stays as it is'
       expect(matches('StoreResponse', named.body)).toBe(true);
     }
   }
-  for (const op of ['list', 'locks']) {
+  for (const op of ['list', 'locks', 'usage']) {
     const { status, body } = await post(`${follower.url}/raft/query`, { op, key: '' });
     expect([status, body.error.message]).toEqual([400, expect.stringContaining('"key" is not allowed')]);
   }
