@@ -66,7 +66,8 @@ export async function fitIntoStore(
   if (growth <= freeBytes) return new Set([...shrinking, ...puts.values()]);
   const [added, free, limit] = [growth, freeBytes, bytesMax].map((bytes) => formatBytes(bytes, 'binary'));
   const sizes = `it adds ${added}, and the store has ${free} free of ${limit}`;
-  throw addSuggestions(createStateFullError(bytesMax), [], `The import does not fit: ${sizes}. Nothing was imported.`);
+  const error = createStateFullError(bytesMax, /* isStore */ true);
+  throw addSuggestions(error, [], `The import does not fit: ${sizes}. Nothing was imported.`);
 }
 
 function estimateBytes(item: Omit<Put, 'op'>): number {

@@ -31,6 +31,7 @@ export function renderPrometheusMetrics({ status, stats, certificate, traffic }:
     renderGauge('raft_state_max_bytes', 'State size above which the leader accepts only deletes.', [
       [state?.bytesMax ?? null],
     ]),
+    renderGauge('raft_keys', 'Number of keys in the key-value store.', [[stats.keys ?? null]]),
     renderGauge('raft_leases', 'Number of leases in the key-value store.', [[leases]]),
     renderGauge('raft_locks', 'Number of locks that are held.', [[locks.count]]),
     ...renderCallMetrics(stats, traffic),

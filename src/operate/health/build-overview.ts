@@ -58,7 +58,9 @@ export function buildOverview(observation: Observation, context: Surroundings): 
 function findStoreSize({ leader, nodes }: Observation): Pick<ClusterOverview, 'store'> {
   const reports = nodes.filter(isRunning).map(({ report }) => report);
   const source = leader ?? reports.sort((a, b) => b.status.lastApplied - a.status.lastApplied)[0];
-  return source?.stats.state ? { store: { machine: source.status.machine, ...source.stats.state } } : {};
+  if (source?.stats.state === undefined) return {};
+  const { state, keys } = source.stats;
+  return { store: { machine: source.status.machine, ...state, ...(keys !== undefined && { keys }) } };
 }
 
 function classifyWrites(observation: Observation): ClusterOverview['writes'] {

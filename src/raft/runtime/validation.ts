@@ -38,11 +38,12 @@ export function validateClientCommand(command: Uint8Array, session: SessionPlace
     throw new RaftError('bad-request', `The session headers of the command are invalid: ${problem}.`);
 }
 
-export function createStateFullError(stateBytesMax: number): RaftError {
+export function createStateFullError(stateBytesMax: number, isStore: boolean): RaftError {
   const limit = `${Math.round(stateBytesMax / 2 ** 20)} MiB`;
   const heapFlag = suggestLargerHeap(stateBytesMax);
   return new RaftError('state-full', `The state has reached its limit of ${limit}. Nothing was written.`, {
     suggestions: [
+      ...(isStore ? [`Find what fills the store: ${suggest('kv usage')}`] : []),
       'Delete keys, or release leases and locks, that are no longer needed.',
       ...(heapFlag === undefined ? [] : [`Or start all nodes with more memory: NODE_OPTIONS=${heapFlag}`]),
     ],

@@ -45,6 +45,7 @@ const REPORT: NodeReport = {
     ],
     disk: { logBytes: 51, freeBytes: 52, freeInodes: 53, fileLosses: 54, isAlmostFull: false },
     state: { bytes: 61, bytesMax: 62 },
+    keys: 65,
     leases: 63,
     locks: { count: 64, first: [] },
     differences: [{ id: nodeId('3'), after: logIndex(71), through: logIndex(72) }],

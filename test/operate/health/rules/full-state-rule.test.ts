@@ -20,6 +20,7 @@ describe('a state', () => {
         nodes: ['node1'],
         message: 'The state has reached its limit of 50 MiB, so only deletes are accepted.',
         suggestions: [
+          'Find what fills the store: raft kv usage',
           'Delete keys that are no longer needed: raft kv delete KEY',
           'raft cluster down && NODE_OPTIONS=--max-old-space-size=400 raft cluster start   # gives all nodes more memory',
         ],
@@ -29,13 +30,14 @@ describe('a state', () => {
   });
 
   it('gets more memory on each machine, if the cluster is not local', () => {
-    expect(problems({ bytes: 800 * MIB, bytesMax: 700 * MIB }, false)[0]?.suggestions[1]).toBe(
+    expect(problems({ bytes: 800 * MIB, bytesMax: 700 * MIB }, false)[0]?.suggestions[2]).toBe(
       'Or start all nodes again with more memory: NODE_OPTIONS=--max-old-space-size=4096',
     );
   });
 
   it('gets no more memory at the limit for all machines', () => {
     expect(problems({ bytes: 1_025 * MIB, bytesMax: 1_024 * MIB })[0]?.suggestions).toEqual([
+      'Find what fills the store: raft kv usage',
       'Delete keys that are no longer needed: raft kv delete KEY',
     ]);
   });
