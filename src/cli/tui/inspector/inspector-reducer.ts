@@ -456,7 +456,7 @@ function startSearch(state: InspectorState, request: SearchRequest | TimeSearch)
 }
 
 /** Restricts the list to the rows that match `pattern`. An empty pattern matches all rows. */
-function setFilter(
+export function setFilter(
   state: InspectorState,
   pattern: string,
   hidesLeases = state.filter?.hidesLeases ?? false,

@@ -24,7 +24,7 @@ import { copyToClipboard, getTerminalSize } from '../screen/full-screen.ts';
 import { ScreenSession } from '../screen/screen-session.ts';
 import { describeCopyResult, readClipboardText } from './clipboard-text.ts';
 import { EntryEffectLoader, findChangeJumpTarget } from './history-loader.ts';
-import { reduceInspector } from './inspector-reducer.ts';
+import { reduceInspector, setFilter } from './inspector-reducer.ts';
 import {
   areRowsLoaded,
   createInspectorState,
@@ -59,6 +59,8 @@ export interface InspectRequest extends IndexerOptions {
   readonly isFollowing: boolean;
   /** The entry to select at first. */
   readonly startAt?: bigint | EntryTarget | undefined;
+  /** The filter to begin with, as typed after `&`. */
+  readonly filter?: string | undefined;
   readonly areSecretsMasked: boolean;
   readonly ignoresCase?: boolean | undefined;
   /** Set if another screen has opened this one. */
@@ -153,6 +155,7 @@ class Inspector {
       quitsOnEscape: request.quitsOnEscape,
       backlog: request.live?.backlog,
     };
+    if (request.filter !== undefined) this.#state = setFilter(this.#state, request.filter);
   }
 
   async run(): Promise<InspectorExit> {

@@ -27,7 +27,7 @@ const CHECK_INTERVAL_MS = 500;
 
 export type ViewOptions = Pick<
   InspectRequest,
-  'isFollowing' | 'areSecretsMasked' | 'ignoresCase' | 'startAt' | 'quitsOnEscape'
+  'isFollowing' | 'areSecretsMasked' | 'ignoresCase' | 'startAt' | 'filter' | 'quitsOnEscape'
 >;
 
 interface TableOptions extends ViewOptions {
