@@ -8,6 +8,7 @@ import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canUseFullScreen } from '../cli/io/terminal.ts';
 import { createLocalNodeFiles } from '../cli/node/local-node-files.ts';
 import type { TopExit } from '../cli/tui/top/run-top.ts';
+import { createLightClient } from '../client/http-client.ts';
 import { etcdFlags, findAnyCluster } from '../foreign/live.ts';
 import { createUsageError } from '../lib/errors.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
@@ -76,13 +77,14 @@ addresses, but no keys or values.`;
         if (canUseFullScreen() && !this.jsonEnabled() && !flags.once) {
           // Imported lazily, because Ink is slow to load.
           const { runTop } = await import('../cli/tui/top/run-top.ts');
-          const { localCluster, foreignPoller, servers } = targetCluster;
+          const { localCluster, foreignPoller, servers, credentials, clusterId, choice } = targetCluster;
           const allActions = localCluster ? createTopActions(localCluster) : createRemoteActions(targetCluster);
           const actions = foreignPoller || flags['read-only'] ? undefined : allActions;
           const nodeFiles = localCluster && createLocalNodeFiles(localCluster);
           const serverFlags = foreignPoller ? undefined : { server: servers, tls: flags.tls };
+          const createClient = () => createLightClient({ servers, credentials, clusterId }, choice);
           using _warnings = holdFileWarnings();
-          exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles, serverFlags });
+          exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles, serverFlags, createClient });
         } else if (isRecording && !this.jsonEnabled()) {
           this.note('Recording until Ctrl-C.');
           // Consuming the generator does the recording.

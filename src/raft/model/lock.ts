@@ -8,6 +8,12 @@ export interface LockState {
   readonly waiting: number;
 }
 
+/** A lock in the answer to the `locks` query. */
+export interface ListedLock extends LockState {
+  /** The first waiters in order, if the node names them. `sinceMs` is missing if it restored one from a snapshot. */
+  readonly waiters?: readonly (Pick<LockHolder, 'owner' | 'lease'> & { readonly sinceMs?: number | undefined })[];
+}
+
 export interface LockHolder {
   /** The name that the holder chose for itself. */
   readonly owner: string;

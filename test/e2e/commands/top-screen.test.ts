@@ -1,4 +1,5 @@
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
+import { createClient } from '../../../src/index.ts';
 import { PtyTerminal } from '../../support/pty-terminal.ts';
 import type { TestCluster } from './cluster-runner.ts';
 import { RESTORED, SMALL, threeNodes, topOf } from './top-terminal.ts';
@@ -63,6 +64,33 @@ describe('raft top on a terminal', () => {
     await terminal.shows(new RegExp(`^╭ ${target} .*> +\\d+ +${term} +\\S+ +noop`, 'ms'));
     terminal.type('q');
     await terminal.shows(selected);
+  });
+
+  it.each(['--dir', '--server'])('finds the largest prefix, its changes and a lock with %s', async (flag) => {
+    const { url } = JSON.parse((await cluster.run('leader', 'show', '--json')).stdout);
+    using client = createClient({ servers: [url] });
+    await client.put('cart/ada', 'three apples '.repeat(20));
+    await client.put('other', 'pear');
+    await using _lock = await client.lock('deploy', { owner: 'ada' });
+    const terminal = new PtyTerminal(['top', flag, flag === '--dir' ? cluster.dir : url], SMALL);
+    onTestFinished(() => terminal.close());
+    await terminal.shows(/1 of 3 nodes can fail/);
+
+    terminal.type('d');
+    await terminal.shows(/> cart\/ .*other/s);
+    terminal.type('\r');
+    expect(await terminal.shows(/> ada /)).not.toContain('apples');
+    terminal.type('\r');
+    await terminal.shows(/Value of "cart\/ada".*three apples/s);
+    terminal.type('i');
+    expect(await terminal.shows(/> +\d+ .*put "?cart\/ada/)).not.toContain('pear');
+    terminal.type('q');
+    await terminal.shows(/Value of/);
+    terminal.type('qqqL');
+    await terminal.shows(/> deploy +holds +ada /);
+    terminal.type('qq');
+
+    expect(await terminal.left()).toMatchObject({ code: 0, ...RESTORED });
   });
 
   it('kills and restarts the leader, and names it as the cause', async () => {

@@ -18,8 +18,12 @@ export function getPageScrollMax(page: PageText, size: TerminalSize): number {
 
 /** Returns the first visible line after a key press, or undefined if the key does not scroll. */
 export function scrollPage(page: PageText, size: TerminalSize, top: number, key: Key): number | undefined {
-  const topMax = getPageScrollMax(page, size);
-  const screenful = Math.max(1, measurePage(size).rows - 1);
+  return scrollBy(key, top, getPageScrollMax(page, size), measurePage(size).rows);
+}
+
+/** Like `scrollPage`, for any position from 0 to `topMax` in a view of `height` rows. */
+export function scrollBy(key: Key, top: number, topMax: number, height: number): number | undefined {
+  const screenful = Math.max(1, height - 1);
   const clamp = (line: number) => Math.max(0, Math.min(line, topMax));
   switch (getKeyName(key)) {
     case 'j':

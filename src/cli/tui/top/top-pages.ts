@@ -25,7 +25,7 @@ export function findSelectedNode(state: TopState, overview: ClusterOverview): No
   return nodes.find(({ url }) => url === state.selectedUrl) ?? nodes[0];
 }
 
-/** Builds the page that `state.page` names, if any. The timeline does not affect its length. */
+/** Builds the page that `state.page` names, if it is a text. The timeline does not affect its length. */
 export function buildCurrentPage(
   state: TopState,
   overview: ClusterOverview,
@@ -33,7 +33,7 @@ export function buildCurrentPage(
 ): (PageText & { readonly title: string; readonly viewport?: { readonly top: number } }) | undefined {
   const { page } = state;
   const size = measurePage(state.size);
-  if (page === undefined) return undefined;
+  if (page === undefined || page.type === 'browser') return undefined;
   const node = findSelectedNode(state, overview);
   const name = node === undefined ? '' : getNodeLabel(node);
   switch (page.type) {
@@ -89,10 +89,10 @@ function getNodeOutput(node: NodeOverview, { output }: TopState): readonly strin
 
 const GENERAL_KEY_HELP: readonly KeyHelp[] = [
   ['↑ ↓  j k', 'select a node'],
-  ['Enter', 'show the details of the node, or why it is down'],
-  ['l', 'show the output of its process'],
+  ['Enter l', 'show its details or why it is down, or its process output'],
   ['i a', 'open its Raft log, or all logs side by side; q returns here'],
   ['e', 'list events and outages; Enter opens the log at the selected one'],
+  ['d L', 'browse the data in the store, or list the locks and elections'],
   ['/', 'filter nodes, events and output'],
   ['! c', 'list all problems and their fixes, or the busiest clients'],
   ['s', 'sort by name, lag, disk, rtt, event loop, cpu or memory'],

@@ -7,6 +7,7 @@ import type { Timeline } from '../../../operate/monitor/timeline/timeline.ts';
 import { getKeyName, type Key } from '../screen/keys.ts';
 import { isTooSmall, PANEL_FRAME } from '../screen/line.ts';
 import { getPageScrollMax, scrollPage } from '../screen/page-view.ts';
+import { handleBrowserKey, openBrowser } from './browser-keys.ts';
 import { type EventSubject, moveEventSelection } from './event-selection.ts';
 import { buildEventsPage } from './events-page.ts';
 import { filterAndSortNodes, getNextSortKey } from './node-order.ts';
@@ -48,6 +49,8 @@ export function reduceTop(
       return clampPageScroll({ ...state, size: event.size }, overview);
     case 'output':
       return handleOutput(state, event.output, overview);
+    case 'store-read':
+      return { ...state, browser: state.browser && { ...state.browser, result: event.result } };
     case 'action-finished': {
       // The result of one action must not hide the failure of another.
       const failure = state.message?.isFailure ? `${state.message.text} ` : '';
@@ -83,6 +86,8 @@ function handleKey(state: TopState, key: Key, overview: ClusterOverview): TopSta
       return scrollCurrentPage(state, key, overview) ?? handleGeneralKey(state, key, overview);
     case 'events':
       return handleEventsPageKey(state, key, overview);
+    case 'browser':
+      return state.browser ? handleBrowserKey(state, state.browser, key, overview) : state;
     case 'help':
     case 'problems':
     case 'clients':
@@ -194,6 +199,10 @@ function handleGeneralKey(state: TopState, key: Key, overview: ClusterOverview):
       return openEventsPage(state, overview);
     case 'c':
       return { ...state, page: { type: 'clients', top: 0 } };
+    case 'd':
+      return openBrowser(state, { type: 'keys', name: '' });
+    case 'L':
+      return openBrowser(state, { type: 'locks', name: '' });
     case '?':
       return { ...state, page: { type: 'help', top: 0 } };
     case 's': {

@@ -1,8 +1,11 @@
+import type { ClusterOverview } from '../../../operate/health/overview.ts';
 import type { TopNodeActions } from '../../../operate/local/node-actions.ts';
 import type { OutageLog } from '../../../operate/recording/outage-log.ts';
+import { TOUCH_LEVEL } from '../../../raft/model/level.ts';
 import type { EntryTarget } from '../inspector/inspector-state.ts';
 import type { Key } from '../screen/keys.ts';
 import type { TerminalSize } from '../screen/line.ts';
+import type { BROWSER_SORTS, BrowserLevel, BrowserQuery, BrowserResult } from './browser-state.ts';
 import type { EventSubject } from './event-selection.ts';
 
 export type SortKey = 'name' | 'delay' | 'disk' | 'rtt' | 'event loop' | 'cpu' | 'memory';
@@ -51,12 +54,20 @@ export interface TopState {
   readonly zoom: number;
   /** The page that is shown instead of the cluster view, if any. `top` is its first visible line. */
   readonly page:
-    | { readonly type: 'help' | 'problems' | 'clients' | 'events' | 'node' | 'output'; readonly top: number }
+    | {
+        readonly type: 'help' | 'problems' | 'clients' | 'events' | 'node' | 'output' | 'browser';
+        readonly top: number;
+      }
     | undefined;
   /** What the user has selected on the events page. Until then, the selection follows the latest events. */
   readonly selectedEvent?: EventSubject | undefined;
   /** Where `inspect` opens the log. Without it, the selected node's log opens. */
   readonly logTarget?: EntryTarget | 'end' | undefined;
+  /** The condition by which that log is filtered. */
+  readonly logFilter?: string | undefined;
+  /** Set while the store or its locks are on the screen. */
+  readonly browser?: BrowserLevel | undefined;
+  readonly browserSort: (typeof BROWSER_SORTS)[number];
   readonly output: NodeOutput | undefined;
   /** The history for the events page. Without it, the page has only what the current overview reports. */
   readonly outageLog?: OutageLog;
@@ -78,6 +89,7 @@ export type TopEvent =
   | { readonly type: 'key'; readonly key: Key }
   | { readonly type: 'resized'; readonly size: TerminalSize }
   | { readonly type: 'output'; readonly output: NodeOutput }
+  | { readonly type: 'store-read'; readonly result: BrowserResult }
   | { readonly type: 'message-expired'; readonly message: TopState['message'] }
   | {
       readonly type: 'action-finished';
@@ -99,6 +111,7 @@ export function createTopState(
     canOpenLogs,
     selectedUrl: undefined,
     sort: 'name',
+    browserSort: 'size',
     isPaused: false,
     zoom: 0,
     page: undefined,
@@ -111,4 +124,20 @@ export function createTopState(
     message: undefined,
     exitReason: undefined,
   };
+}
+
+/** Returns a sentence if this cluster has nothing to browse. Only a request can tell the other reasons. */
+export function explainNoStore(state: TopState, { system, store, upgrade }: ClusterOverview): string | undefined {
+  if (system) return 'This page cannot read the keys or locks of etcd. Use etcdctl.';
+  if (!state.canOpenLogs) return 'A recording does not include the keys or locks of the store.';
+  const isTooOld = store?.machine === 'kv' && (upgrade.level ?? TOUCH_LEVEL) < TOUCH_LEVEL;
+  if (!isTooOld || state.browser?.query.type !== 'keys') return undefined;
+  return `This page needs feature level ${TOUCH_LEVEL}, and the cluster is at level ${upgrade.level}. Upgrade all nodes, and run: raft upgrade finish`;
+}
+
+/** Returns what the screen is waiting for. Locks are read for as long as they are shown, and all else once. */
+export function findOpenQuery(state: TopState, overview: ClusterOverview): BrowserQuery | undefined {
+  if (state.browser === undefined || state.logTarget !== undefined || explainNoStore(state, overview)) return undefined;
+  const { query, result } = state.browser;
+  return result === undefined || result.usage?.isComplete === false || query.type === 'locks' ? query : undefined;
 }

@@ -50,7 +50,8 @@ function findQuorumWarning(request: NodeActionRequest, state: TopState, overview
 /** Renders as many keys as fit in `columns`. */
 export function renderKeyBar(state: TopState, columns: number): Line {
   const keys = [
-    ...Object.entries({ '?': 'help', q: 'quit', Enter: 'node', e: 'events', i: 'log', a: 'all logs' }),
+    ...Object.entries({ '?': 'help', q: 'quit', Enter: 'node', e: 'events', d: 'data', L: 'locks' }),
+    ...Object.entries({ i: 'log', a: 'all logs' }),
     ...Object.entries(ACTIONS_BY_KEY).filter(([key]) => canUseActionKey(state, key)),
     ...Object.entries({ c: 'clients', l: 'output', '/': 'filter', s: 'sort', '+ -': 'zoom', p: 'freeze' }),
   ];
@@ -71,7 +72,7 @@ export function renderNotice(state: TopState, atMs: number): Line | undefined {
 
 /** Shortens a long filter, so that the way to clear it fits. On the other pages, Esc goes back and keeps the filter. */
 function describeFilter({ filter, page, size }: TopState): string {
-  const doesEscapeClear = page === undefined || page.type === 'events' || page.type === 'output';
+  const doesEscapeClear = page === undefined || ['events', 'output', 'browser'].includes(page.type);
   if (filter === '' || !doesEscapeClear) return '';
   const hint = ': Esc clears it';
   return toPlainText(truncateLine(line(`Filter ${JSON.stringify(filter)}`), size.columns - hint.length - 1)) + hint;

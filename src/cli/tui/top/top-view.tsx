@@ -10,6 +10,7 @@ import type { TimeGrid } from '../../../operate/monitor/timeline/cells.ts';
 import { Page, Panel, Rows, Screen } from '../screen/components.tsx';
 import { type Line, line, measureLine, PANEL_FRAME, span, wrapSpans } from '../screen/line.ts';
 import { getPageScrollMax } from '../screen/page-view.ts';
+import { buildBrowserPage } from './browser-page.ts';
 import { renderTimeTicks } from './chart.ts';
 import { renderLatestOutage } from './events-page.ts';
 import {
@@ -57,6 +58,19 @@ export function renderTopScreen(
 ): ReactElement {
   const { size, zoom } = state;
   const notice = renderNotice(state, overview.atMs);
+  if (state.browser !== undefined) {
+    const { title, titleRight, footer, keys, renderBody } = buildBrowserPage(state, state.browser, overview);
+    // A filter is how one finds a key, so the keys for the next step stay in view.
+    const hasRoom = notice && !state.isTypingFilter && measureLine([...notice, ...title]) + 8 <= size.columns;
+    const isInTitle = hasRoom && state.message === undefined;
+    return (
+      <Screen size={size} status={isInTitle ? keys : (notice ?? keys)}>
+        <Panel title={title} titleRight={isInTitle ? notice : titleRight} footer={footer}>
+          {renderBody()}
+        </Panel>
+      </Screen>
+    );
+  }
   const page = buildCurrentPage(state, overview, timeline);
   if (page !== undefined)
     return (

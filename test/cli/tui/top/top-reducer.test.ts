@@ -224,6 +224,7 @@ describe('an action', () => {
   it('is limited to a transfer in a remote cluster', () => {
     const screen = new Screen(HEALTHY);
     screen.state = { ...screen.state, isLocal: false };
+    screen.state = { ...screen.state, size: { columns: 100, rows: 24 } };
     expect(screen.lastLine).toMatch(/all logs +T transfer/);
     for (const key of 'SRK') {
       screen.press(key);
