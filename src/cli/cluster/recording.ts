@@ -12,8 +12,6 @@ import { tryParseJsonBytes } from '../../net/http/json.ts';
 import { VERSION } from '../../node/version.ts';
 import type { ClusterOverview } from '../../operate/health/overview.ts';
 import { OverviewDecoder, OverviewEncoder, type RecordingHeader } from '../../operate/recording/format.ts';
-import { renderRecordingPage } from '../../operate/recording/page/page.ts';
-import { buildPageData } from '../../operate/recording/page/page-data.ts';
 import type { Recording } from '../../operate/recording/read-recording.ts';
 import { RecordingWriter } from '../../operate/recording/write-recording.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
@@ -34,8 +32,16 @@ export interface RecordingFiles {
   readonly html?: string | undefined;
 }
 
+/** Loaded on demand, because most runs write no page. */
+async function loadPageRenderer() {
+  const { renderRecordingPage } = await import('../../operate/recording/page/page.ts');
+  const { buildPageData } = await import('../../operate/recording/page/page-data.ts');
+  return (...recording: Parameters<typeof buildPageData>) => renderRecordingPage(buildPageData(...recording));
+}
+
 export async function writeRecordingPage(file: string, { header, overviews }: Recording): Promise<void> {
-  await writeNewFile(file, [renderRecordingPage(buildPageData(header, overviews))]);
+  const renderPage = await loadPageRenderer();
+  await writeNewFile(file, [renderPage(header, overviews)]);
 }
 
 /** Writes cluster overviews to the recording file and the HTML page that the user asked for, if any. */
@@ -67,8 +73,10 @@ export class Recorder {
       await run();
     };
     const generatePage = async function* (this: Recorder) {
+      // By the end of a long recording, an update of raft might have removed the files.
+      const renderPage = await loadPageRenderer();
       await runAndRecord();
-      yield this.#renderPage();
+      yield renderPage(this.#header, this.#decodeOverviews());
     };
     try {
       await (html === undefined ? runAndRecord() : writeNewFile(html, generatePage.call(this)));
@@ -97,10 +105,10 @@ export class Recorder {
     ];
   }
 
-  #renderPage(): string {
+  #decodeOverviews(): readonly ClusterOverview[] {
     const decoder = new OverviewDecoder();
     const overviews = this.#encodedOverviews.flatMap((line) => decoder.decode(tryParseJsonBytes(line)) ?? []);
     if (overviews.length === 0) throw new RaftError('unreachable', 'No page was written: no node has answered yet.');
-    return renderRecordingPage(buildPageData(this.#header, overviews));
+    return overviews;
   }
 }
