@@ -4,7 +4,7 @@ import { hashText } from '../../lib/hash.ts';
 import { LEASE_KEYS_MAX } from '../../lib/limits.ts';
 import { type Linked, LinkedList } from '../../lib/linked-list.ts';
 import { SortedKeys } from '../../lib/sorted-keys.ts';
-import type { LeaseTimes, LockHolder, LockState } from '../../raft/model/lock.ts';
+import type { LeaseTimes, ListedLock, LockHolder, LockState } from '../../raft/model/lock.ts';
 import { addKey, countKeys, type LeaseKeys, listKeys, removeKey } from './lease-keys.ts';
 import type { KvProblem } from './protocol.ts';
 
@@ -12,6 +12,8 @@ import type { KvProblem } from './protocol.ts';
 const LEASE_OVERHEAD_BYTES = 500;
 const KEY_OVERHEAD_BYTES = 100;
 const LOCK_OVERHEAD_BYTES = 700;
+
+const LISTED_WAITERS_MAX = 10;
 
 /** The replicated state of a lease. Only the leader tracks how much of its TTL remains. */
 export interface LeaseRecord {
@@ -207,6 +209,17 @@ export class LeaseTable {
       holders: holders.sort((a, b) => a.slot - b.slot),
       waiting: lock.waiterByLease.size,
     };
+  }
+
+  /** Adds the first waiters. Only for queries: the lock in a response to a command is replicated, and cannot change. */
+  nameWaiters(state: LockState): ListedLock {
+    const waiters = [];
+    let next = this.#locks.get(state.name)?.queue.oldest;
+    for (; next !== undefined && waiters.length < LISTED_WAITERS_MAX; next = next.newer) {
+      const { id, claim } = next.lease;
+      waiters.push({ owner: claim?.owner ?? '', lease: id, sinceMs: this.times(id).beganMs });
+    }
+    return waiters.length === 0 ? state : { ...state, waiters };
   }
 
   /** Returns up to `limit` locks whose names begin with `prefix` and sort after `after`, in name order. */

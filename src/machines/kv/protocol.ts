@@ -4,7 +4,7 @@
  */
 
 import { encodeUtf8 } from '../../lib/bytes.ts';
-import type { LeaseTimes, LockHolder, LockState } from '../../raft/model/lock.ts';
+import type { LeaseTimes, ListedLock, LockHolder, LockState } from '../../raft/model/lock.ts';
 import type { Condition, Increment, Touch, Transaction, Write } from '../../raft/model/transaction.ts';
 
 export type KvCommand =
@@ -182,7 +182,7 @@ interface ResponseFields {
     // When the lease was created, if known.
     readonly beganMs?: number | undefined;
   };
-  readonly locks: { readonly locks: readonly LockState[]; readonly more: boolean };
+  readonly locks: { readonly locks: readonly ListedLock[]; readonly more: boolean };
   /** The rows are in key order. `next` is the last key of this step, if more keys follow. */
   readonly usage: {
     readonly rows: readonly UsageRow[];

@@ -163,7 +163,10 @@ describe('a lock', () => {
       { owner: 'dee', lease: 4, slot: 1, token: 7, sinceMs: 7_000 },
       { owner: 'bob', lease: 2, slot: 2, token: 2, sinceMs: 2_000 },
     ];
-    expect(store.query({ op: 'locks' }).locks).toEqual([{ name: 'job', slots: 2, holders, waiting: 1 }]);
+    const lock = { name: 'job', slots: 2, holders, waiting: 1 };
+    const waiters = [{ owner: 'eve', lease: 5, sinceMs: 5_000 }];
+    expect(store.query({ op: 'locks' }).locks).toEqual([{ ...lock, waiters }]);
+    expect(store.apply(claim('fay', { slots: 2, wait: false }))).toEqual({ ok: true, taken: lock });
   });
 
   it('takes no claim that does not wait, or has another number of slots', () => {
