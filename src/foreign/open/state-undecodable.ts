@@ -65,11 +65,7 @@ function findResource({ key }: KeyStateItem): string | undefined {
   return /^\/registry\/services\/[^/]+\//.exec(key)?.[0] ?? findResourcePrefix(key);
 }
 
-function formatUndecodableHeading({
-  items,
-  checkedCount,
-  unchecked,
-}: ReturnType<typeof findUndecodable>): string {
+function formatUndecodableHeading({ items, checkedCount, unchecked }: ReturnType<typeof findUndecodable>): string {
   const { encrypted, unknownKind, cbor } = unchecked;
   const [checked, uncheckedCount] = [pluralize(checkedCount, 'object'), encrypted + unknownKind + cbor];
   const reasons = `${encrypted} encrypted, ${unknownKind} of an unknown kind${cbor > 0 ? `, ${cbor} in CBOR` : ''}`;
