@@ -82,7 +82,8 @@ addresses, but no keys or values.`;
           const actions = foreignPoller || flags['read-only'] ? undefined : allActions;
           const nodeFiles = localCluster && createLocalNodeFiles(localCluster);
           const serverFlags = foreignPoller ? undefined : { server: servers, tls: flags.tls };
-          const createClient = () => createLightClient({ servers, credentials, clusterId }, choice);
+          const createClient = (urls: readonly string[]) =>
+            createLightClient({ servers: urls, credentials, clusterId }, choice);
           using _warnings = holdFileWarnings();
           exitReason = await runTop({ samples: overviews, intervalMs, actions, nodeFiles, serverFlags, createClient });
         } else if (isRecording && !this.jsonEnabled()) {

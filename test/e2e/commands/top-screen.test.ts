@@ -93,6 +93,22 @@ describe('raft top on a terminal', () => {
     expect(await terminal.left()).toMatchObject({ code: 0, ...RESTORED });
   });
 
+  it('reads the store after the node that --server names has stopped', async () => {
+    const { name } = JSON.parse((await cluster.run('leader', 'show', '--json')).stdout);
+    const follower = name === 'node1' ? 'node2' : 'node1';
+    await cluster.put({ 'left/over': 'x' });
+    const terminal = new PtyTerminal(['top', '--server', (await cluster.node(follower)).url], SMALL);
+    onTestFinished(() => terminal.close());
+    await terminal.shows(/1 of 3 nodes can fail/);
+    await cluster.do(`cluster stop ${follower}`);
+    onTestFinished(() => cluster.do(`cluster start ${follower}`).then(() => {}));
+    await terminal.shows(/The next failure may stop writes/);
+
+    terminal.type('d');
+
+    expect(await terminal.shows(/left\/|try again/)).toContain('left/');
+  });
+
   it('kills and restarts the leader, and names it as the cause', async () => {
     const { name } = JSON.parse((await cluster.run('leader', 'show', '--json')).stdout);
     const terminal = topOf(cluster, SMALL);
