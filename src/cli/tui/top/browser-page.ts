@@ -28,7 +28,7 @@ export function buildBrowserPage(state: TopState, level: BrowserLevel, overview:
     ? buildKeyTable(result.usage, { columns: tableColumns, nowMs, sort: state.browserSort })
     : buildLockTable(result?.locks ?? [], tableColumns, nowMs);
   const reason = explainNoStore(state, overview);
-  const rows = reason ? [] : table.rows.filter(({ text }) => includesIgnoreCase(text, state.filter));
+  const rows = reason ? [] : filterRows(table.rows, level, state.filter);
   const position = Math.max(
     0,
     rows.findIndex(({ id }) => id === selectedId),
@@ -58,6 +58,20 @@ export function buildBrowserPage(state: TopState, level: BrowserLevel, overview:
   };
 }
 
+/** A table with only the largest rows may lack the name that the user types, so it gets a row to look for that name. */
+function filterRows(
+  rows: readonly BrowserRow[],
+  { query, result }: BrowserLevel,
+  filter: string,
+): readonly BrowserRow[] {
+  const matches = rows.filter(({ text }) => includesIgnoreCase(text, filter));
+  if (filter === '' || matches.length === 0 || !result?.usage?.rest.rows) return matches;
+  const name = query.name + filter;
+  const text = `(names that begin with ${escapeControlCharacters(JSON.stringify(filter))})`;
+  const search = { id: 'search', text, target: { type: 'keys', name }, render: () => line(text, 'dim') } as const;
+  return matches.some(({ target }) => target?.name.startsWith(name)) ? [...matches, search] : [search, ...matches];
+}
+
 function markRow(row: Line, isSelected: boolean): Line {
   const [name = span(''), ...cells] = row;
   return isSelected ? [span(MARKER), span(name.text, 'selected'), ...cells] : [span(' '.repeat(MARKER.length)), ...row];
@@ -85,7 +99,7 @@ function explainNoRows({ query, result }: BrowserLevel, filter: string): string 
 function renderSummary({ result }: BrowserLevel, nowMs: number): Line {
   const { usage, item, locks, atMs = 0 } = result ?? {};
   if (usage) {
-    const total = span(`${formatQuantity(usage.total.keys, 'key')}, ${formatBytes(usage.total.bytes, 'compact')}`);
+    const total = span(`${formatQuantity(usage.total.keys, 'key')}, ${formatBytes(usage.total.bytes, 'binary')}`);
     return [
       total,
       usage.isComplete ? span(` at ${formatRecentTime(atMs, nowMs)}`, 'dim') : span(' so far, counting...', 'key'),
@@ -95,7 +109,7 @@ function renderSummary({ result }: BrowserLevel, nowMs: number): Line {
     const expiry = item.expiresAtMs === undefined ? '' : `, expiry: ${formatDeadline(item.expiresAtMs, nowMs)}`;
     const lease = item.lease === undefined ? '' : `, lease ${item.lease}`;
     return line(
-      `${formatBytes(Buffer.byteLength(item.value), 'compact')}, written at index ${item.index}${expiry}${lease}`,
+      `${formatBytes(Buffer.byteLength(item.value), 'binary')}, written at index ${item.index}${expiry}${lease}`,
     );
   }
   const waiting = locks?.reduce((sum, lock) => sum + lock.waiting, 0) ?? 0;

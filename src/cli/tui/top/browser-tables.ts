@@ -44,8 +44,8 @@ export function buildKeyTable(
 ): BrowserTable {
   const isWide = columns >= WIDE_COLUMNS_MIN;
   const renderCells = (name: Line, [size = '', share = '', bar = '', keys = '', expiry = '']: readonly string[]) => [
-    ...fitLine(name, Math.min(64, columns - (isWide ? 33 + BAR_WIDTH : 21))),
-    span(size.padStart(8) + share.padStart(5)),
+    ...fitLine(name, Math.min(64, columns - (isWide ? 36 + BAR_WIDTH : 24))),
+    span(size.padStart(11) + share.padStart(5)),
     span(isWide ? ` ${bar.padEnd(BAR_WIDTH)}` : '', 'rate-middle'),
     span(keys.padStart(8) + (isWide ? expiry.padStart(11) : '')),
   ];
@@ -54,7 +54,7 @@ export function buildKeyTable(
     const eighths = Math.max(1, Math.round(share * BAR_WIDTH * 8));
     const bar = '█'.repeat(Math.floor(eighths / 8)) + BAR_ENDS.charAt(eighths % 8).trim();
     const expiry = expiresAtMs === undefined ? formatExpiring(keys, expiring) : formatDeadline(expiresAtMs, nowMs);
-    return renderCells(name, [formatBytes(bytes, 'compact'), formatPercent(share), bar, formatCount(keys), expiry]);
+    return renderCells(name, [formatBytes(bytes, 'binary'), formatPercent(share), bar, formatCount(keys), expiry]);
   };
   const sorted = rows.toSorted((a, b) =>
     sort === 'name' ? (a.name < b.name ? -1 : 1) : sort === 'keys' ? b.keys - a.keys : 0,

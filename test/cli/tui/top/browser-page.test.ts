@@ -95,6 +95,9 @@ it('returns to the same row and filter without counting again', () => {
 
 it('opens a typed prefix that is not among the rows', () => {
   expect(findOpenQuery(play(['d', ROOT, '/tiny\r\r']), CLUSTER)).toEqual({ type: 'keys', name: 'tiny' });
+  // The first of these is inside a listed name, and the second begins one.
+  expect(findOpenQuery(play(['d', ROOT, '/ser/\r\r']), CLUSTER)).toEqual({ type: 'keys', name: 'ser/' });
+  expect(findOpenQuery(play(['d', ROOT, '/use\rj\r']), CLUSTER)).toEqual({ type: 'keys', name: 'use' });
 });
 
 it('sorts, and scrolls to the selected row', () => {
