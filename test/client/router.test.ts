@@ -40,6 +40,21 @@ it.each([
   expect(router.isServing(deadline)).toBe(isServing);
 });
 
+it.each([true, false])('the client inside a node, and no other, goes on while nothing listens: %s', async (waits) => {
+  const servers = ['1'];
+  const error = new RaftError('unreachable', 'Nothing listens.');
+  const router = new Router({
+    ...{ servers, cluster: new ClusterChoice({ servers, clusterId: 'c' }), hasClusterId: true, statusTimeoutMs: 500 },
+    waitsWhileDown: () => waits,
+    stretch: (ms) => ms,
+    fetchReport: async (server) => ({ server, type: 'silent', isRefused: true, error }),
+  });
+
+  const outcome = await router.findWriteServer(new Deadline(60_000, undefined)).catch(({ code }) => code);
+
+  expect(outcome).toBe(waits ? undefined : 'unreachable');
+});
+
 it('a stale read that has waited does not ask the silent nodes again', async () => {
   const { router, deadline, fetchReport } = createRouter(['3']);
   for (const hasSurveyed of [false, true]) expect(await router.findStaleReadServer(deadline, hasSurveyed)).toBe('3');

@@ -169,6 +169,14 @@ describe('a lock', () => {
     expect(store.apply(claim('fay', { slots: 2, wait: false }))).toEqual({ ok: true, taken: lock });
   });
 
+  it('is listed with its first ten waiters', () => {
+    const store = new Store();
+    for (let i = 0; i < 13; i++) store.apply(claim(`client-${i}`));
+
+    const waiters = Array.from({ length: 10 }, (_, i) => ({ owner: `client-${i + 1}` }));
+    expect(store.query({ op: 'locks' }).locks).toMatchObject([{ waiting: 12, waiters }]);
+  });
+
   it('takes no claim that does not wait, or has another number of slots', () => {
     const store = new Store();
     store.apply(claim('ann'));
