@@ -160,12 +160,12 @@ it('no other code scans a log', () => {
   const source = join(import.meta.dirname, '../../../src');
   const paths = readdirSync(source, { recursive: true, encoding: 'utf8' }).filter((path) => path.endsWith('.ts'));
   const users = paths.filter((path) => /\bscanLog\(/.test(readFileSync(join(source, path), 'utf8')));
-  // The first only recognizes the format, and the second is the node's.
+  // The first is the node's, and the last only recognizes the format.
   expect(users.map((path) => basename(path)).sort()).toEqual([
-    'detect-content.ts',
     'scan-log.ts',
     'scan-segment.ts',
     'scan.ts',
+    'unpack.ts',
   ]);
 });
 
