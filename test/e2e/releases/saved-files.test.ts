@@ -99,7 +99,8 @@ describe.concurrent('with nodes', () => {
       await using node = await startSingleNode(join(cluster, 'node1'), url);
       expect(await fetchItems(node.client)).toEqual(items);
       expect(items.filter(({ lease }) => lease !== undefined)).toHaveLength(2);
-      expect(await node.client.locks()).toEqual(locks);
+      const waiters = [expect.objectContaining({ owner: 'waiter' })];
+      expect(await node.client.locks()).toEqual(locks.map((lock) => ({ waiters, ...lock })));
 
       const conditions = locks.flatMap(({ name, holders }) => holders.map(({ token }) => ({ lock: name, token })));
       expect(conditions).toHaveLength(2);
