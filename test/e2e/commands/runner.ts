@@ -12,7 +12,8 @@ import { trackCommand } from '../../support/running-commands.ts';
 export const RUN = fileURLToPath(new URL('../../../bin/run.js', import.meta.url));
 
 /** Whether `cluster up` prints these depends on the speed of the host, so `Ended.stderr` omits them. `line` sees them. */
-const START_NOTES = /^Waiting for .* to (start|follow the leader|elect a leader \(term \d+\))\.\n/gm;
+const START_NOTES =
+  /^Waiting for .* to (start|follow the leader|enable all features|elect a leader \(term \d+\))\.\n/gm;
 
 /** How a command ended. */
 export interface Ended {
