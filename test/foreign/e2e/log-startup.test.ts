@@ -32,7 +32,7 @@ it('explains the failure if an update removes code that the command has yet to l
   for (const name of ['bin', 'dist', 'package.json', 'oclif.manifest.json'])
     cpSync(join(import.meta.dirname, '../../..', name), join(root, name), { recursive: true });
   const chunks = join(root, 'dist/chunks');
-  for (const name of readdirSync(chunks)) if (name.startsWith('detect-log-')) rmSync(join(chunks, name));
+  for (const name of readdirSync(chunks)) if (name.startsWith('formats-')) rmSync(join(chunks, name));
 
   const { exitCode, stderr } = await execaNode(join(root, 'bin/run.js'), ['log', 'inspect', ETCD_LOG], {
     reject: false,
