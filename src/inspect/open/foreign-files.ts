@@ -62,7 +62,7 @@ export async function loadForeign(): Promise<ForeignFiles> {
   return await import('../../foreign/formats.ts');
 }
 
-/** Returns undefined for raft's own logs, because the readers are large. */
+/** The readers are slow to load, so this returns undefined if `path` is clearly one of raft's own logs. */
 export async function loadForeignFor(path: string): Promise<ForeignFiles | undefined> {
   return (await isClearlyNative(path)) ? undefined : await loadForeign();
 }
