@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { documents, proseOf, readDocument, tableUnder } from './markdown.ts';
+import { documents, proseOf, readDocument, readSection, tableUnder } from './markdown.ts';
 
 const GUIDE = 'docs/guides/upgrade.md';
 const CHANGELOG = 'CHANGELOG.md';
@@ -28,6 +28,6 @@ it('only the table of releases names a commit', () => {
   expect(named).toEqual(RELEASES.map(([, commit]) => `${CHANGELOG}: ${commit}`));
 });
 
-it('the upgrade guide has the steps from the last release, and one section for all earlier ones', () => {
-  expect(readDocument(GUIDE).match(/(?<=^## From ).*/gm)).toEqual([VERSIONS[0], 'an earlier release']);
+it('the upgrade guide names the last release as the oldest that can run beside this one', () => {
+  expect(readSection(GUIDE, 'From an earlier release')).toContain(`a release before ${VERSIONS[0]}`);
 });
