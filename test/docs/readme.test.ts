@@ -12,8 +12,8 @@ describe('the README', () => {
     ]);
   });
 
-  it('shows the six main commands before it names another system', () => {
-    const blocks = blocksOf(README.slice(0, README.search(/etcd|Consul|Nomad|Vault|Kubernetes/)));
+  it('shows the six main commands before the tools for other systems', () => {
+    const blocks = blocksOf(README.slice(0, README.search(/Debug etcd|Consul|Nomad|Vault|Kubernetes/)));
     expect(blocks.map(({ text }) => text).join('')).toMatch(
       /raft cluster up.*raft command.*raft top.*raft config set.*raft log inspect.*raft node run/s,
     );
