@@ -3,13 +3,13 @@ import { symlink } from 'node:fs/promises';
 import { delimiter, dirname, join } from 'node:path';
 import { execa } from 'execa';
 import { expect, it, vi } from 'vitest';
-import { blocksOf, ROOT, readDocument } from '../../docs/markdown.ts';
+import { blocksOf, ROOT, readSection } from '../../docs/markdown.ts';
 import { eventually } from '../../support/eventually.ts';
 import { STEADY_LEADER } from '../../support/real-cluster.ts';
 import { TestCluster } from './cluster-runner.ts';
 import { patient } from './runner.ts';
 
-const LINES = blocksOf(readDocument('docs/exercises.md')).flatMap(({ language, text }) =>
+const LINES = blocksOf(readSection('docs/tutorial.md', 'Exercises')).flatMap(({ language, text }) =>
   language === 'sh' ? text.trimEnd().split('\n') : [],
 );
 
@@ -19,7 +19,7 @@ function adaptLine(line: string): string {
   return [program, ...patient(args)].join(' ');
 }
 
-it('docs/exercises.md works as it is typed, and its answers are right', async () => {
+it('the exercises of docs/tutorial.md work as they are typed, and their answers are right', async () => {
   await using cluster = await TestCluster.create('raft-data');
   const cwd = dirname(cluster.dir);
   await symlink(join(ROOT, 'bin/run.js'), join(cwd, 'raft'));

@@ -10,7 +10,8 @@ import { PtyTerminal } from '../../support/pty-terminal.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { raft } from './runner.ts';
 
-const TUTORIAL = readDocument('docs/tutorial.md');
+// exercises.test.ts runs the rest of the page.
+const [TUTORIAL = ''] = readDocument('docs/tutorial.md').split('\n## Exercises\n');
 
 /** A command of the tutorial, with the output that the tutorial shows for it, if any. */
 interface Step {
