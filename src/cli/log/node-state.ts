@@ -23,6 +23,7 @@ export async function fetchLocalState(dataDir: string, id: string, signal: Abort
   // The node is starting, or a repair holds the lock.
   if (lock.url === undefined) return 'not answering';
   const credentials = (await findLocalCluster(dirname(dataDir)).catch(() => undefined))?.credentials;
+  // Only a local cluster has a certificate at hand. The role of a deployed node with TLS needs `--server`.
   if (lock.url.startsWith('https:') && credentials === undefined) return 'running';
   return await fetchMemberState({ servers: [lock.url], credentials }, id, signal);
 }

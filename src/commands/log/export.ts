@@ -28,8 +28,8 @@ export class LogExport extends LogCommand {
   static override summary = 'Export a log as NDJSON, CSV, Parquet or a peterbourgon/raft log file.';
 
   static override description =
-    prose`NDJSON, CSV and Parquet have one row per entry; docs/guides/logs.md lists the columns. Damaged ranges are
-skipped, and counted on standard error. Safe to run on a live node.
+    prose`NDJSON, CSV and Parquet have one row per entry; docs/reference/output.md lists the columns. Damaged ranges
+are skipped, and counted on standard error. Safe to run on a live node.
 
 --format original works only on raft's own logs, and writes a log file for peterbourgon/raft. That library treats every
 entry as committed, so only entries known to be committed are written. A log file does not record its commit index, so

@@ -1,4 +1,3 @@
-import { readFileSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -8,7 +7,7 @@ import { encodeCommitHint, encodeHardState } from '../../../src/logfmt/records.t
 import { createCluster } from '../../../src/operate/local/cluster-file.ts';
 import { logIndex, term } from '../../../src/raft/model/brands.ts';
 import { encodePayload } from '../../../src/raft/model/entry.ts';
-import { exampleIn, ROOT, readDocument } from '../../docs/markdown.ts';
+import { exampleIn, readDocument } from '../../docs/markdown.ts';
 import { type ConsoleExample, expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
 import { type Content, entriesOf, NOOP, sessionOf, TIME_MS } from '../../inspect/entries.ts';
 import { segmentName } from '../../inspect/temp-dir.ts';
@@ -152,40 +151,113 @@ async function runOnTerminal({ command }: ConsoleExample, cwd: string, columns: 
 const WIDE = 500;
 
 const EXAMPLES = [
-  ['blame', writeDamaged, WIDE],
-  ['blame-json', writeDamaged, 80],
-  ['state', writeDamaged, WIDE],
-  ['bisect', writeDamaged, WIDE],
-  ['verify', writeDamaged, WIDE],
-  ['repair', writeDamaged, WIDE],
-  ['repair-apply', writeDamaged, WIDE],
-  ['truncate', writeDamagedPastCommit, WIDE],
-  ['diff', writeParted, WIDE],
-  ['stats', writeDamaged, WIDE],
+  ['blame', writeDamaged],
+  ['state', writeDamaged],
+  ['bisect', writeDamaged],
+  ['verify', writeDamaged],
+  ['repair', writeDamaged],
+  ['diff', writeParted],
 ] as const;
 
-const findExamples = (name: string) => findConsoleExamples(`\`\`\`console\n${exampleIn(DOCUMENT, name)}\`\`\``);
+const parseTranscript = (transcript: string) => findConsoleExamples(`\`\`\`console\n${transcript}\`\`\``);
+
+async function checkTranscript(
+  transcript: string,
+  write: (dir: string) => Promise<void>,
+  columns: number,
+): Promise<void> {
+  const directory = temporaryDirectory();
+  await write(directory);
+  for (const example of parseTranscript(transcript)) {
+    const printed = await runOnTerminal(example, directory, columns);
+    if (/^\.\.\.$/m.test(example.shown)) expectShown(printed, example);
+    else expect(printed).toBe(example.shown);
+  }
+}
 
 describe('docs/guides/logs.md', () => {
-  it.each(EXAMPLES)('shows what the commands of example %s print', async (name, write, columns) => {
-    const directory = temporaryDirectory();
-    await write(directory);
-    for (const example of findExamples(name)) {
-      const printed = await runOnTerminal(example, directory, columns);
-      if (/^\.\.\.$/m.test(example.shown)) expectShown(printed, example);
-      else expect(printed).toBe(example.shown);
-    }
-  });
+  it.each(EXAMPLES)('shows what the commands of example %s print', (name, write) =>
+    checkTranscript(exampleIn(DOCUMENT, name), write, WIDE),
+  );
 
   it('has no other examples with output', () => {
-    expect(findConsoleExamples(DOCUMENT)).toEqual(EXAMPLES.flatMap(([name]) => findExamples(name)));
-  });
-
-  it('shows the state as the inspector does', () => {
-    const frame = readFileSync(join(ROOT, 'test/cli/tui/frames/80x24-state.txt'), 'utf8');
-    expect(frame).toContain(exampleIn(DOCUMENT, 'state-pane'));
+    expect(findConsoleExamples(DOCUMENT)).toEqual(
+      EXAMPLES.flatMap(([name]) => parseTranscript(exampleIn(DOCUMENT, name))),
+    );
   });
 });
+
+it.each([
+  [
+    'blame shows only the differing part of a long value',
+    writeDamaged,
+    80,
+    `\
+$ raft log blame config/db node1
+   index    term  time                 op      change
+       3       1  2026-01-31 12:01:00  put     by ann
+          (none) -> {"host":"db-1","port":5432,"pool":10}
+       5       1  2026-01-31 12:03:00  put     by deploy-bot
+            …
+              "port": 5432,
+          -   "pool": 10
+          +   "pool": 50
+            }
+`,
+  ],
+  [
+    'repair --apply names the original that it keeps',
+    writeDamaged,
+    WIDE,
+    `\
+$ raft log repair node2 --from node1 --apply
+node2: the log can be repaired:
+  fill  00000000000000000001.log offset 183: take index 3 from the other log (both logs have entry 2 from term 1 and entry 4 from term 1)
+repaired ./raft-data/node2/log/00000000000000000001.log; the original is kept as ./raft-data/node2/log/00000000000000000001.log.damaged-1
+The log is repaired.
+Next:
+  raft cluster start node2
+`,
+  ],
+  [
+    'repair lists what a truncation would lose',
+    writeDamagedPastCommit,
+    WIDE,
+    `\
+$ raft log repair node2
+node2: the log can be repaired:
+  cut   00000000000000000001.log offset 506: everything from index 5 on (checksum-mismatch: entry 5 has a bad checksum)
+  until the node regains the entries up to 6, it will not campaign, and will vote as if it still had them
+what would be lost:
+       506  !! checksum-mismatch: entry 5 has a bad checksum (188 bytes, fatal)
+       694         6       1  2026-01-31 12:04:00       114  delete    "config/limit"
+total: 1 entry, index 6 to 6; 1 damaged range
+Nothing was changed. To apply this plan:
+  raft log repair ./raft-data/node2 --apply
+`,
+  ],
+  [
+    'stats names the clients',
+    writeDamaged,
+    WIDE,
+    `\
+$ raft log stats node1
+./raft-data/node1: 6 entries, 832 B in one file, index 1 to 6
+...
+by key prefix
+  config/  5 entries      791 B 100%  ██████████████████████████████  ann 3, deploy-bot 2
+
+by client
+  ann         3 entries      465 B  59%  ██████████████████████████████
+  deploy-bot  2 entries      326 B  41%  █████████████████████
+
+busiest keys
+  config/limit  3 writes      422 B  value 3 B
+  config/db     2 writes      369 B  value 37 B
+...
+`,
+  ],
+])('raft log %s', (_, write, columns, transcript) => checkTranscript(transcript, write, columns));
 
 const STATS_EXAMPLE = `\
 $ raft log stats segment.log --where 'op == "put"'

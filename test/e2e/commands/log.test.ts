@@ -7,7 +7,7 @@ import { fixturePath } from '../../logfmt/logs.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 import { jsonLines, raft } from './runner.ts';
 
-// docs/guides/logs.md has what most of these commands print for people: log-document.test.ts compares it.
+// log-document.test.ts checks what most of these commands print for people.
 
 const MIXED = fixturePath('seed-log/mixed.log');
 const TORN = fixturePath('damaged-log/torn-tail.log');

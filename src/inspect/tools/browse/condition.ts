@@ -10,7 +10,7 @@ const CONDITION_START = new RegExp(
   String.raw`^[!( ]*(?:\w+ [=!]= |"[^"]*" *[=!]= *${VARIABLE}|${VARIABLE} = "|(?:\w+\()?${VARIABLE}\)? *(?:[=!]=|[<>]|[-+*/%] | in |\.\w+\())`,
 );
 
-/** Whether a filter is a condition as for `--where`, and not a regular expression. */
+/** Whether a filter is a condition as for `--where`. To search for such text instead, a user writes `(?:index > 5)`. */
 export function isCondition(filter: string): boolean {
   return CONDITION_START.test(filter);
 }
