@@ -1,6 +1,8 @@
 # Build this in the root of a clone:
 #
 #   docker build --file deploy/Dockerfile --tag localhost/raft .
+#
+# With a read-only root file system, mount a volume at /tmp, where the log commands stage their input.
 
 # The launcher needs a C compiler and a static glibc, which the slim and Alpine images lack.
 FROM docker.io/library/node:26-bookworm AS build

@@ -1,4 +1,8 @@
 # Three nodes on one host, without TLS: for development. See docs/guides/containers.md.
+#
+# To add a node, define a service raft-3 like the others, with its own hostname, port and empty volume.
+# To remove one, run `raft config remove NAME`, and delete its service before the container restarts. Also drop it
+# from RAFT_SERVER below.
 name: raft
 
 x-node: &node
@@ -42,6 +46,7 @@ x-node: &node
   ulimits: { nofile: 65536 }
   read_only: true
   # The log commands stage their input here. It takes memory, and they fail before they reach this limit.
+  # Read a larger log from the host.
   tmpfs: ['/tmp:size=512m,mode=1777']
   cap_drop: [ALL]
   security_opt: ['no-new-privileges:true']

@@ -5,6 +5,7 @@ metadata:
   labels:
     app.kubernetes.io/name: raft
 spec:
+  # This counts ready pods. A permanent learner is ready, although it does not vote.
   maxUnavailable: 1
   selector:
     matchLabels:
