@@ -1,12 +1,13 @@
+// The manual lists no keys of `raft top`, and refers to its help instead.
+
 import { isDeepStrictEqual } from 'node:util';
 import { expect, it } from 'vitest';
 import type { Key } from '../../src/cli/tui/screen/keys.ts';
+import { buildCurrentPage } from '../../src/cli/tui/top/top-pages.ts';
 import { reduceTop } from '../../src/cli/tui/top/top-reducer.ts';
 import { ACTIONS_BY_KEY, createTopState } from '../../src/cli/tui/top/top-state.ts';
 import { HEALTHY } from '../cli/tui/overviews.ts';
-import { codeIn, readDocument, tableIn } from './markdown.ts';
 
-const GUIDE = readDocument('docs/guides/status.md');
 const PRINTABLE = Array.from({ length: 94 }, (_, i) => String.fromCharCode(33 + i));
 const KEYS_BY_LABEL: Record<string, Key> = {
   ...Object.fromEntries(PRINTABLE.map((character) => [character, { type: 'text', character }])),
@@ -33,14 +34,22 @@ function isBound(key: Key): boolean {
   return key.type === 'text' ? !after.message?.text.startsWith('Unknown key') : !isDeepStrictEqual(after, before);
 }
 
-it('docs/guides/status.md lists exactly the keys that raft top responds to', () => {
-  const rows = [...tableIn(GUIDE, 'top-keys'), ...tableIn(GUIDE, 'top-actions')];
+function readHelp(): readonly { readonly keys: string; readonly description: string }[] {
+  const initial = createTopState({ columns: 200, rows: 60 }, { canChangeCluster: true });
+  const { lines = [] } = buildCurrentPage({ ...initial, page: { type: 'help', top: 0 } }, HEALTHY) ?? {};
+  return lines.map(([keys, description]) => ({ keys: keys?.text.trim() ?? '', description: description?.text ?? '' }));
+}
+
+it('the help of raft top names exactly the keys that it responds to', () => {
+  const words = new Set(readHelp().flatMap(({ keys, description }) => `${keys} ${description}`.split(/[\s;:,]+/)));
+  // `?` opens the help, and `=` is `+` without Shift.
+  const named = Object.keys(KEYS_BY_LABEL).filter((label) => words.has(label) || label === '?' || label === '=');
   const bound = Object.entries(KEYS_BY_LABEL).flatMap(([label, key]) => (isBound(key) ? [label] : []));
-  expect(rows.flatMap(([keys = '']) => codeIn(keys)).sort()).toEqual(bound.sort());
+  expect(named).toEqual(bound);
 });
 
-it('docs/guides/status.md names the action of each key that changes the cluster', () => {
-  const rows = tableIn(GUIDE, 'top-actions');
-  const documented = rows.map(([key = '', action = '']) => [codeIn(key)[0], action.split(' ')[0]?.toLowerCase()]);
+it('the help of raft top names the action of each key that changes the cluster', () => {
+  const rows = readHelp().filter(({ keys }) => keys in ACTIONS_BY_KEY);
+  const documented = rows.map(({ keys, description }) => [keys, description.split(' ')[0]]);
   expect(Object.fromEntries(documented)).toEqual(ACTIONS_BY_KEY);
 });

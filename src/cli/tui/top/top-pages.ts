@@ -88,12 +88,12 @@ function getNodeOutput(node: NodeOverview, { output }: TopState): readonly strin
 }
 
 const GENERAL_KEY_HELP: readonly KeyHelp[] = [
-  ['↑ ↓  j k', 'select a node'],
+  ['↑ ↓  j k', 'select a node; g G or Home End: the first or last'],
   ['Enter l', 'show its details or why it is down, or its process output'],
   ['i a', 'open its Raft log, or all logs side by side; q returns here'],
   ['e', 'list events and outages; Enter opens the log at the selected one'],
   ['d L', 'browse the data in the store, or list the locks and elections'],
-  ['/', 'filter nodes, events and output'],
+  ['/', 'filter nodes, events and output; Esc clears the filter'],
   ['! c', 'list all problems and their fixes, or the busiest clients'],
   ['s', 'sort by name, lag, disk, rtt, event loop, cpu or memory'],
   ['+ -', 'zoom the timeline in or out'],
