@@ -37,7 +37,7 @@ it('the alerts on rates fire at the longest scrape interval, which the shipped j
   const readSeconds = (path: string, pattern: RegExp) =>
     Number(pattern.exec(readFileSync(join(DEPLOY, path), 'utf8'))?.[1]);
   const seconds = readSeconds('raft-alerts.yml', /scrape_interval of at most (\d+)s/);
-  for (const path of ['kubernetes-scrape.yml', '../../docs/guides/operate.md'])
+  for (const path of ['kubernetes-scrape.yml', '../../docs/guides/monitor.md'])
     expect(readSeconds(path, /^ +scrape_interval: (\d+)s$/m), path).toBeLessThanOrEqual(seconds);
 
   // Commits and disk writes take a second, and the leader stalls half of the time.

@@ -6,7 +6,7 @@ import type { AnyRoute, Route, StreamRoute } from '../../net/http/route.ts';
 import type { CallerRequest } from './caller-options.ts';
 import type { CallKind, TrafficTable } from './traffic-table.ts';
 
-/** Returns a route that also records its reads or writes in `table`. */
+/** Returns a route that also records its reads or writes in `table`: each call of a batch, and a watch as one read. */
 export function countTraffic(route: AnyRoute, table: TrafficTable): AnyRoute {
   if ('handleStream' in route) return countSeries(route, table);
   const { cost } = route;

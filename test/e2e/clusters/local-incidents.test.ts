@@ -1,16 +1,16 @@
-// Causes the incidents of the status and troubleshooting pages in a local cluster, and compares what the pages show.
+// Causes the incidents of the monitoring and troubleshooting pages in a local cluster, and compares what the pages show.
 
 import { rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it, vi } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
-import { readDocument } from '../../docs/markdown.ts';
+import { readDocument, readSection } from '../../docs/markdown.ts';
 import { type ConsoleExample, expectShown, findConsoleExamples } from '../../docs/shown-output.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
 import { patient, raft } from '../commands/runner.ts';
 
 /** `on-call-examples.test.ts` runs these sections against a deployed cluster. */
-const DEPLOYED_SECTION = /^(A node is down|Someone deleted the wrong keys|Nodes have diverged)\n/;
+const DEPLOYED_SECTION = /^(A node is down|Undo a wrong change or delete|Nodes have diverged)\n/;
 
 const SLOW_DISK = {
   SLOW_SYNC_MS: '150',
@@ -18,10 +18,10 @@ const SLOW_DISK = {
 };
 
 function findLocalExamples(): ConsoleExample[] {
-  return ['docs/guides/status.md', 'docs/troubleshooting.md']
-    .flatMap((page) => readDocument(page).split('\n## '))
-    .filter((section) => !DEPLOYED_SECTION.test(section))
-    .flatMap(findConsoleExamples);
+  const incidents = readDocument('docs/troubleshooting.md')
+    .split('\n## ')
+    .filter((section) => !DEPLOYED_SECTION.test(section));
+  return [readSection('docs/guides/monitor.md', 'Check the status'), ...incidents].flatMap(findConsoleExamples);
 }
 
 async function checkExample(example: ConsoleExample, cwd: string): Promise<void> {
@@ -32,7 +32,7 @@ async function checkExample(example: ConsoleExample, cwd: string): Promise<void>
   expect(code, printed).toBe(example.shown.includes('Writes are not possible.') ? 69 : 0);
 }
 
-it('the status and troubleshooting pages show what a local cluster prints', async () => {
+it('the monitoring and troubleshooting pages show what a local cluster prints', async () => {
   await using cluster = await TestCluster.create('raft-data');
   const cwd = dirname(cluster.dir);
   const examples = findLocalExamples();

@@ -49,13 +49,14 @@ function findOnCallExamples(): readonly Example[] {
     return examples;
   };
   return [
-    ...findInSection('docs/troubleshooting.md', 'Someone deleted the wrong keys'),
     ...findInSection('docs/troubleshooting.md', 'Nodes have diverged').filter(
-      ({ command }) => !command.includes('./from-host'),
+      ({ command }) => !/from-host|--machine/.test(command),
     ),
     ...findInSection('docs/guides/logs.md', 'Read logs from elsewhere'),
-    ...findExamples(readDocument('docs/guides/status.md')).filter(({ shown }) => shown === undefined),
-    ...findExamples(readDocument('docs/guides/operate.md')),
+    ...findInSection('docs/troubleshooting.md', 'Undo a wrong change or delete'),
+    ...findExamples(readDocument('docs/guides/monitor.md')).filter(
+      ({ command, shown }) => command !== 'raft status' || shown === undefined,
+    ),
   ];
 }
 
