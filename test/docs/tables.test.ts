@@ -87,8 +87,8 @@ function requestsByRole(): ReadonlyMap<string, readonly string[]> {
   return roles;
 }
 
-it('the table of roles in docs/guides/tls.md has every request that a node serves', () => {
-  const documented = tableIn(readDocument('docs/guides/tls.md'), 'roles').map(([role, , requests = '']) => [
+it('the table of roles in docs/reference/http.md has every request that a node serves', () => {
+  const documented = tableIn(readDocument('docs/reference/http.md'), 'roles').map(([role, requests = '']) => [
     role?.replaceAll('`', ''),
     codeIn(requests).toSorted(),
   ]);
