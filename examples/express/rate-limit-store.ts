@@ -23,7 +23,10 @@ export class RaftRateLimitStore implements LimitStore {
     const { count, expiresAtMs } = await this.#store.incrementItem(this.prefix + key, 1, { ttlMs: this.#windowMs });
     return toInfo(count, expiresAtMs);
   }
-  /** After the window, the counter is gone. `min` then refuses the refund, which would create a counter of -1. */
+  /**
+   * After the window, the counter is gone. `min` then refuses the refund, which would create a counter of -1.
+   * A refund does not name its window, so one that is under way as the next window begins can count toward that one.
+   */
   async decrement(key: string) {
     await this.#store.increment(this.prefix + key, -1, { min: 0 });
   }

@@ -17,15 +17,16 @@ export interface StateMachine {
   /** Whether a command can grow the state. A cluster that is low on memory or disk space rejects such commands. */
   canGrow?(command: Uint8Array): boolean;
   /**
-   * Serializes the entire state, as one buffer or in chunks of any size. The node copies the result, or pauses applying
-   * until it has read it. A state machine without `snapshot` and `restore` replays its entire log at each start.
+   * Serializes the entire state synchronously, as one buffer or in chunks. Without `hash`, equal states must give equal
+   * bytes. The node copies the result. For an iterator, or above a quarter of the free memory, it pauses applying until
+   * it has read it instead. A state machine without `snapshot` and `restore` replays its entire log at each start.
    */
   snapshot?(): Uint8Array | Iterable<Uint8Array>;
   /** Declares that no later command or `restore` changes what `snapshot` has returned, so it needs no copy or pause. */
   readonly hasImmutableSnapshots?: boolean;
   /**
    * Replaces the state with one from `snapshot`, which was taken after the entry at `index`. It may be `async`: the
-   * node awaits it, so it must not wait for the node. It must set the state, not return it.
+   * node awaits it, so it must not wait for the node. It must set the state, not return it. A failure stops the node.
    */
   restore?(snapshot: Uint8Array, index: LogIndex): void;
   /**

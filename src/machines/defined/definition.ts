@@ -68,7 +68,14 @@ export interface MachineDefinition<State, Commands, Queries> {
   readonly name: string;
   /** Returns a new initial state. It may hold JSON values, `undefined`, `Map`, `Set`, `bigint`, `Date` and bytes. */
   readonly state: () => State;
+  /**
+   * The leader tries each command's first 100 calls on copies of its applied state, and refuses one whose outcome
+   * depends on a clock or on chance. It then tries all calls of that command. The count restarts with each leader and
+   * version. A tried call runs, and so logs, three or four times. Trials need a state of at most 10,000 values, and get
+   * 1% of the time per handler. A result that resembles a new state is refused too: wrap it, as in `{ preview }`.
+   */
   readonly commands: Commands;
+  /** Queries and timers are tried on a copy too, at any call, and fail if they change it. Queries have no schemas. */
   readonly queries?: Queries;
   /** Checks the input of a command before it enters the log. The command gets the input as it was sent. */
   readonly schemas?: NoInfer<{
@@ -90,7 +97,16 @@ export interface TimedMachineDefinition<State, Commands, Queries> extends Machin
   /**
    * Returns when the command of that name is next due, in milliseconds since the Unix epoch; `undefined` or `Infinity`
    * for never. It must not change the state. The leader then sends the command without input. That can happen late,
-   * again or early, so the command must compare `now` itself.
+   * again or early, so the command must compare `now` itself. A timer that is not due writes nothing.
+   *
+   * - The command may do part of a backlog, but should handle many deadlines. It repeats at most 100 times a second,
+   *   and slows to once a second while the timer returns the same time.
+   * - If the command throws, it runs again every second, so remove a deadline before the work that can fail.
+   * - A timer that throws, or returns no number, is not due until the state changes.
+   * - Timers get 5% of the leader's time, so one that takes 10 ms can delay its command by 200 ms.
+   * - Only a leader that has the timer fires it. It waits during a migration, and until all members have its command.
+   * - Timers also run on a nearly full disk. If the command then adds over 256 KiB, the next snapshot may not fit. Any
+   *   command that adds far more than its own size has that risk, because only a snapshot measures the state.
    */
   readonly timers: NoInfer<{
     readonly [Name in keyof Commands]?: ((state: State) => number | undefined) &
@@ -107,9 +123,17 @@ export type AllowUndefined<Definition> = {
 
 /** How a version follows the one before it. `migrate` is required unless the old state fits the new type. */
 export type MachineUpgrade<PreviousState, State> = {
-  /** A definition without it is version 1. Raise it by one, and set `previous`, to change a command or the state. */
+  /**
+   * Raise it by one, and set `previous`, to change a command or the state. A definition without it is version 1, but
+   * a restart runs its recent commands again, side effects included, to preserve constants and getters in the state. A
+   * new member still gets copies, as does any node after about 16 MiB of log. With a `version`, every restart makes
+   * copies, so first remove constants, getters and frozen objects from the state.
+   */
   readonly version: number;
-  /** The deployed definition, unchanged. It runs until the upgrade is finished, and replays the entries before that. */
+  /**
+   * The deployed definition, unchanged. It runs until the upgrade is finished, and replays the entries before that. An
+   * upgrade across several versions runs each `migrate` in turn. A new cluster starts from the newest `state()`.
+   */
   readonly previous?: { readonly name: string; readonly state: () => PreviousState } | undefined;
   /** Turns a copy of the previous version's state into this version's. It must be synchronous and deterministic. */
   readonly migrate?: NoInfer<(old: PreviousState) => State> | undefined;
