@@ -101,14 +101,13 @@ it('the queue of docs/guides/library.md runs and is upgraded as the guides show'
   save('queue.ts', 'library');
   save('server.ts', 'library');
   const servers = addresses.map(startServer);
-  for (const example of [...findExamples('library'), ...findConsoleExamples(readGuide('library-production'))])
-    await check(example);
+  for (const example of findExamples('library')) await check(example);
 
   save('queue-v1.ts', 'library', 'queue.ts');
-  save('queue.ts', 'machine-versions');
+  save('queue.ts', 'library-production');
   // The page shows the status after the first restart, and after the last.
   const restartsBefore = [[0], [1, 2]];
-  for (const [step, example] of findExamples('machine-versions').entries()) {
+  for (const [step, example] of findExamples('library-production').entries()) {
     for (const position of restartsBefore[step] ?? []) {
       const server = requirePresent(servers[position], 'a server');
       server.kill('SIGTERM');
