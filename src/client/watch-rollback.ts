@@ -48,7 +48,7 @@ export async function isLeaderBehind(check: RollbackCheck, leaderId: string): Pr
 
 /**
  * Whether a new read index is below the seen index; false if unknown. Clients cannot fetch a read index, but a watch
- * without `from` starts after one.
+ * without `from` starts after one, and needs only the role `read`.
  */
 export async function isRolledBack(check: RollbackCheck, keyOrPrefixParams: URLSearchParams): Promise<boolean> {
   const path = `${PATHS.watch}?${keyOrPrefixParams}&relay=true&together=true`;

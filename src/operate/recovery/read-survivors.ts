@@ -86,7 +86,10 @@ export async function readSurvivors(
   return { survivors, leftOut };
 }
 
-/** A log without `node.json` may have the newest writes. It counts if other files show it to be a member's. */
+/**
+ * A log without `node.json` may have the newest writes. It counts if other files show it to be a member's, but never as
+ * a vote.
+ */
 async function readWithoutIdentity(
   named: NamedDirectory,
   error: RaftError,

@@ -24,7 +24,7 @@ export const SCOPE_LEVEL = 4;
 export const DEADLINE_LEVEL = 5;
 
 /**
- * The lowest feature level at which the key-value store supports `touch`, `min` and a TTL under a second, and at which
- * an increment gives its TTL to a permanent counter.
+ * The lowest feature level at which the key-value store supports `touch`, `min`, the query `usage` and a TTL under a
+ * second, and at which an increment gives its TTL to a permanent counter.
  */
 export const TOUCH_LEVEL = 6;

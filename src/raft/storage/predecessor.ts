@@ -1,5 +1,6 @@
 // The optional file in which a recovered node records the cluster that it gave up. Nodes of that cluster may return,
-// and nothing else shows which of the two came first.
+// and nothing else shows which of the two came first. The record is not in `node.json`, which refuses unknown keys.
+// A recovery by release 0.8.0 left no record.
 
 import { decodeCheckedJson, encodeCheckedJson } from '../../logfmt/json-file.ts';
 import type { Disk } from './disk.ts';
