@@ -25,7 +25,7 @@ export function findClockSkew({ nodes }: Pick<Observation, 'nodes'>): readonly F
   if (outliers.length === 0) return [];
   const hasMajority = 2 * largestGroup.length > nodesWithClock.length;
   const affected = hasMajority ? outliers : nodesWithClock;
-  const message = `${hasMajority ? describeSkewFromMajority(outliers, largestGroup) : describeMutualSkew(nodesWithClock)}. Certificates, tokens and log timestamps depend on accurate clocks.`;
+  const message = `${hasMajority ? describeSkewFromMajority(outliers, largestGroup) : describeMutualSkew(nodesWithClock)}. Key expiry, certificates, tokens and log timestamps depend on accurate clocks.`;
   return [{ code: 'clock-differs', nodes: affected, message, suggestions: [suggestClockCheck(affected)] }];
 }
 
