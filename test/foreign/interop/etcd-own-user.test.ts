@@ -3,7 +3,7 @@
 import { chownSync, copyFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it, type TestContext } from 'vitest';
-import { blocksOf, readDocument } from '../../docs/markdown.ts';
+import { exampleIn, readDocument } from '../../docs/markdown.ts';
 import { createEtcd, type Etcd } from '../../interop/etcd.ts';
 import { readAdvice, runScript, startJob } from '../../interop/etcd-shell.ts';
 import { requireProgram } from '../../support/programs.ts';
@@ -44,8 +44,8 @@ describe.for([false, true])('with a separate log directory: %s', (hasWalDirector
 
   const procedures: Record<string, (etcd: Etcd) => Promise<void>> = {
     async 'the guide'(etcd) {
-      const [block] = blocksOf(readDocument('docs/guides/etcd-quorum.md').split('\n## Restore a backup\n')[1] ?? '');
-      const commands = (block?.text ?? '').replace(/,m2=\S+/, '').replaceAll('https://10.0.0.1:2380', etcd.peerUrl);
+      const example = exampleIn(readDocument('docs/guides/etcd-repair.md'), 'restore');
+      const commands = example.replace(/,m2=\S+/, '').replaceAll('https://10.0.0.1:2380', etcd.peerUrl);
       await restoreIntoNewDirectory(etcd, commands.replaceAll('/var/lib/etcd/', ''));
     },
     async 'verify, for a backup'(etcd) {
