@@ -21,7 +21,7 @@ export default defineConfig({
   // Vite would warn about each file of Ink, whose source maps name files that are not published.
   logLevel: 'error',
   test: {
-    // docs/internals/test-suite.md says what each project may need.
+    // docs/internals/testing.md says what each project may need.
     projects: [
       defineProject('smoke', 1, { ...WITH_SERVERS, include: ['test/e2e/smoke.test.ts'] }),
       defineProject('unit', 1, {
