@@ -1,31 +1,42 @@
 // Renders TypeScript declarations and their doc comments as Markdown.
 
 import ts from 'typescript';
+import { requirePresent } from '../../src/lib/assert.ts';
 import * as limits from '../../src/lib/limits.ts';
 
 /** A declaration as Markdown, without its heading. */
 export interface Description {
   readonly paragraphs: readonly string[];
-  /** The project's types that it names. */
+  /** The project's types that it names, other than those that it extends. */
   readonly types: readonly ts.Symbol[];
 }
 
-/** Which members of an interface or class to list. */
-export type MemberChoice = 'all' | 'own' | 'none';
+/** Returns the anchor of a type's entry, if it has one. */
+export type AnchorFinder = (type: ts.Symbol) => string | undefined;
 
+/** More overloads than this serve the compiler, so readers see only the basic form. */
+const OVERLOADS_MAX = 2;
 const LIMITS = new Map<string, unknown>(Object.entries(limits));
 const EXPANDED = ts.TypeFormatFlags.InTypeAlias | ts.TypeFormatFlags.NoTruncation;
 const NAMED_TYPE = ts.SymbolFlags.Interface | ts.SymbolFlags.TypeAlias | ts.SymbolFlags.Class;
 
-export function resolveAlias(checker: ts.TypeChecker, symbol: ts.Symbol): ts.Symbol {
+/** Compiles a module, and returns its exports by name. */
+export function loadModule(file: string): { checker: ts.TypeChecker; exports: ReadonlyMap<string, ts.Symbol> } {
+  const options = { strict: true, module: ts.ModuleKind.NodeNext, lib: ['lib.esnext.d.ts'], types: [] };
+  const program = ts.createProgram([file], options);
+  const checker = program.getTypeChecker();
+  const source = program.getSourceFile(file);
+  const module = requirePresent(source && checker.getSymbolAtLocation(source), `the module ${file}`);
+  const exports = new Map(checker.getExportsOfModule(module).map((each) => [each.name, resolveAlias(checker, each)]));
+  return { checker, exports };
+}
+
+function resolveAlias(checker: ts.TypeChecker, symbol: ts.Symbol): ts.Symbol {
   return symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
 }
 
-export function describeSymbol(checker: ts.TypeChecker, symbol: ts.Symbol, choice: MemberChoice): Description {
-  // Overloads are ordered for the compiler. Readers need the basic form first, which is the one with an example.
-  const declarations = dropImplementations(symbol.declarations ?? []).toSorted(
-    (a, b) => Number(hasExample(b)) - Number(hasExample(a)),
-  );
+export function describeSymbol(checker: ts.TypeChecker, symbol: ts.Symbol, findAnchor: AnchorFinder): Description {
+  const declarations = listDeclarations(symbol);
   const [first] = declarations;
   if (first === undefined || !(ts.isInterfaceDeclaration(first) || ts.isClassDeclaration(first))) {
     return {
@@ -33,24 +44,33 @@ export function describeSymbol(checker: ts.TypeChecker, symbol: ts.Symbol, choic
       types: declarations.flatMap((node) => listNamedTypes(checker, node)),
     };
   }
-  const comment = readComment(checker, first);
-  if (choice === 'none') return { paragraphs: [comment, 'Only the library uses its members.'], types: [] };
-
-  const properties = checker.getDeclaredTypeOfSymbol(symbol).getProperties();
-  const candidates = choice === 'own' ? first.members : properties.flatMap((property) => property.declarations ?? []);
-  const members = dropImplementations(candidates).filter(isPublic);
-  const clauses = choice === 'own' ? (first.heritageClauses ?? []) : [];
-  const bases = clauses.flatMap(({ token, types }) => (token === ts.SyntaxKind.ExtendsKeyword ? types : []));
-  const formatList = (nodes: readonly ts.Node[]) => nodes.map((node) => formatInline(checker, node)).join(', ');
+  const members = dropImplementations(first.members).filter(isPublic);
+  const clause = first.heritageClauses?.find(({ token }) => token === ts.SyntaxKind.ExtendsKeyword);
+  const bases = clause?.types.map((base) => {
+    const [anchor] = listNamedTypes(checker, base).flatMap((type) => findAnchor(type) ?? []);
+    return anchor === undefined ? formatInline(checker, base) : `[${formatInline(checker, base)}](${anchor})`;
+  });
   return {
     paragraphs: [
-      comment,
-      first.typeParameters ? `Type parameters: ${formatList(first.typeParameters)}.` : '',
-      bases.length > 0 ? `Extends ${formatList(bases)}.` : '',
+      readComment(checker, first),
+      bases ? `Extends ${bases.join(', ')}.` : '',
       renderMembers(checker, members),
     ],
-    types: [...bases, ...members].flatMap((node) => listNamedTypes(checker, node)),
+    types: members.flatMap((node) => listNamedTypes(checker, node)),
   };
+}
+
+/** Returns only the doc comment of a declaration. */
+export function summarizeSymbol(checker: ts.TypeChecker, symbol: ts.Symbol): Description {
+  return { paragraphs: listDeclarations(symbol).map((node) => readComment(checker, node)), types: [] };
+}
+
+function listDeclarations(symbol: ts.Symbol): readonly ts.NamedDeclaration[] {
+  // Overloads are ordered for the compiler. Readers need the basic form first, which is the one with an example.
+  const declarations = dropImplementations(symbol.declarations ?? []).toSorted(
+    (a, b) => Number(hasExample(b)) - Number(hasExample(a)),
+  );
+  return declarations.length > OVERLOADS_MAX ? declarations.slice(0, 1) : declarations;
 }
 
 /** Callers see only the overloads of an overloaded function. */
@@ -78,7 +98,7 @@ function renderMembers(checker: ts.TypeChecker, members: readonly ts.Declaration
 }
 
 /** Returns the doc comment, or that of the member which `node` implements, without names that users cannot look up. */
-function readComment(checker: ts.TypeChecker, node: ts.NamedDeclaration): string {
+export function readComment(checker: ts.TypeChecker, node: ts.NamedDeclaration): string {
   const documented = ts.isFunctionLike(node)
     ? checker.getSignatureFromDeclaration(node)
     : node.name && checker.getSymbolAtLocation(node.name);
@@ -113,7 +133,9 @@ function formatSignature(checker: ts.TypeChecker, node: ts.Node): string {
     source = source.replace(derived.getText(), sorted.replaceAll('"', "'"));
   }
   const text = source.replace(/^((export|override|async) )+/, '').replaceAll(/\breadonly /g, '');
-  return text.replace(ts.isPropertySignature(node) && node.questionToken ? /(\s+\| undefined)?;$/ : /;$/, '');
+  return text
+    .replace(/ = this\.#.*/, '')
+    .replace(ts.isPropertySignature(node) && node.questionToken ? /(\s+\| undefined)?;$/ : /;$/, '');
 }
 
 function formatInline(checker: ts.TypeChecker, node: ts.Node): string {

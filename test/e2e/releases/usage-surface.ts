@@ -1,6 +1,7 @@
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { requirePresent } from '../../../src/lib/assert.ts';
+import { assert, requirePresent } from '../../../src/lib/assert.ts';
+import { listSchemaViolations } from '../../docs/report-schema.ts';
 import { TestCluster } from '../commands/cluster-runner.ts';
 import { patient, raft } from '../commands/runner.ts';
 import { type HttpSurface, httpSurface } from './http-surface.ts';
@@ -67,7 +68,7 @@ interface Use {
   readonly json: JsonShape;
 }
 
-/** Uses each command and each route once. */
+/** Uses each command and each route once. Throws if a report does not match the JSON Schema in the manual. */
 export async function usageSurface(): Promise<{ readonly usage: UsageSurface; readonly http: HttpSurface }> {
   await using cluster = await TestCluster.create('raft-data');
   await using recorded = await unpack('d840308-three');
@@ -98,6 +99,8 @@ async function run(steps: Steps, { dir }: TestCluster): Promise<UsageSurface> {
     const results = step.map(async (line): Promise<[string, Use]> => {
       const args = [...line.matchAll(/'([^']*)'|(\S+)/g)].map(([, quoted, plain]) => quoted ?? plain ?? '');
       const { code, stdout } = await raft([...patient(args), '--json'], { cwd: dirname(dir) });
+      const violations = listSchemaViolations(line, stdout);
+      assert(violations.length === 0, violations.join('\n'));
       return [line, { exitCode: code, json: shapeOf(stdout) }];
     });
     uses.push(...(await Promise.all(results)));
