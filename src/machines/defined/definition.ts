@@ -11,7 +11,7 @@ import { NAME_PATTERN } from './protocol.ts';
 export interface CommandContext {
   /** The index of the command's log entry. It is unique, and increases. */
   readonly index: number;
-  /** The time in the entry, in milliseconds since the Unix epoch. It never decreases. Use it instead of `Date.now`. */
+  /** The time in the entry, in Unix milliseconds. Only `NAME:reset-now` decreases it. Use it instead of `Date.now`. */
   readonly now: number;
 }
 
