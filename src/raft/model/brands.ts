@@ -40,7 +40,7 @@ export function logIndex(value: number): LogIndex {
 }
 
 /**
- * Converts a decimal string to a `NodeId`. Asserts that it is valid, so use `parseNodeId` for external input.
+ * Converts a decimal string to a `NodeId`. Throws if it is not a valid ID.
  *
  * @example
  * ```ts
