@@ -21,8 +21,7 @@ const NAME_WITH_TIME = /^[^:]*(?:(?:[01]\d|2[0-3]|(?<!\d)\d):[0-5]\d(?!\d)|\d{4}
 /** In `me@nas-01:22/raft`, a host's name may end in what looks like an hour. A year or seconds rule that out. */
 const POSSIBLE_HOST = /^[\w.-]+@(?![^:]*\d{4})[a-z][\w.-]*:(?!\d\d:\d\d)/i;
 
-const LITERAL_SUGGESTION =
-  'For a local path with exactly this name, create its directory first, or write a relative path that begins with ./';
+const LITERAL_SUGGESTION = 'For a local path with exactly this name, write a relative path that begins with ./';
 
 /** Returns the path of a file or directory to create, or throws `usage`. Errors omit the path, which may be a secret. */
 export function checkDestination(path: string, alternatives: readonly string[] = []): string {
