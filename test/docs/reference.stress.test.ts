@@ -32,7 +32,7 @@ it('the library reference opens with the everyday API, and leaves out the intern
 });
 
 it('the library reference describes all options that it names, except those of low-level calls', () => {
-  const [common = ''] = page.split('\n## Errors and TLS\n');
+  const [common = ''] = page.split('\n## Low-level servers\n');
   const options = new Set(common.match(/\b[A-Z]\w+Options\b/g));
   expect(options.size).toBeGreaterThan(15);
   expect([...options].filter((name) => !page.includes(`\n### ${name}\n`))).toEqual([]);
