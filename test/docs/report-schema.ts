@@ -3,7 +3,7 @@
 import { Ajv } from 'ajv';
 import { readDocument } from './markdown.ts';
 
-export const REPORT_SCHEMA = 'docs/reference/reports.schema.json';
+const REPORT_SCHEMA = 'docs/reference/reports.schema.json';
 
 /** The published schema allows more fields, for later releases. This copy does not, so that none goes undocumented. */
 const schema = JSON.parse(readDocument(REPORT_SCHEMA), (_key, value) =>
@@ -11,7 +11,7 @@ const schema = JSON.parse(readDocument(REPORT_SCHEMA), (_key, value) =>
 );
 const ajv = new Ajv({ allowUnionTypes: true });
 
-export const REPORTING_COMMANDS: readonly string[] = Object.keys(schema.properties);
+const REPORTING_COMMANDS: readonly string[] = Object.keys(schema.properties);
 
 /** Checks each line that a command has printed, other than errors. Ignores a command that the schema does not cover. */
 export function listSchemaViolations(commandLine: string, stdout: string): readonly string[] {
