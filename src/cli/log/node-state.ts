@@ -23,7 +23,7 @@ export async function fetchLocalState(dataDir: string, id: string, signal: Abort
   // The node is starting, or a repair holds the lock.
   if (lock.url === undefined) return 'not answering';
   const credentials = (await findLocalCluster(dirname(dataDir)).catch(() => undefined))?.credentials;
-  // Only a local cluster has a certificate at hand. The role of a deployed node with TLS needs `--server`.
+  // Only a local cluster has a certificate at hand, so a deployed node with TLS cannot be asked whether it leads.
   if (lock.url.startsWith('https:') && credentials === undefined) return 'running';
   return await fetchMemberState({ servers: [lock.url], credentials }, id, signal);
 }
