@@ -11,4 +11,4 @@ images:
   # Build the image with deploy/Dockerfile, and name it here.
   - name: raft
     newName: localhost/raft
-    newTag: 0.15.0
+    newTag: 0.16.0

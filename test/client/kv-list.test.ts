@@ -153,7 +153,7 @@ it('a page without an index is refused, with the release to upgrade through', as
   const query = async () => encodeUtf8('{"ok":true,"items":[],"more":false}');
   await expect(readItems({ query }, { prefix: '' })).rejects.toMatchObject({
     code: 'unsupported',
-    suggestions: [expect.stringContaining('0.14.0')],
+    suggestions: [expect.stringContaining('0.15.0')],
   });
 });
 

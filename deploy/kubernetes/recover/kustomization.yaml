@@ -8,4 +8,4 @@ images:
   # The same image as in ../kustomization.yaml.
   - name: raft
     newName: localhost/raft
-    newTag: 0.15.0
+    newTag: 0.16.0

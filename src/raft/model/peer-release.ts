@@ -1,5 +1,5 @@
 /** The oldest release whose nodes can run beside this one. Clusters of older releases upgrade through it. */
-export const PEER_VERSION_MIN = '0.14.0';
+export const PEER_VERSION_MIN = '0.15.0';
 
 /** What a node tells its peers about its release. */
 export interface PeerRelease {

@@ -30,6 +30,7 @@ export const RELEASE_LEVELS: Readonly<Record<string, number>> = {
   '0.12.0': 4,
   '0.13.0': 4,
   '0.14.0': 5,
+  '0.15.0': 6,
 };
 
 /** The data sets that must exist, so that a missing one fails its test. The first release had no snapshots. */

@@ -23,13 +23,13 @@ async function restart(version: string) {
 }
 
 it('refuses a node of an old release, and names the release to upgrade through', async () => {
-  await expect(restart('0.13.0')).rejects.toMatchObject({
+  await expect(restart('0.14.0')).rejects.toMatchObject({
     code: 'unsupported',
-    message: 'node1 runs 0.13.0, which is too old for a rolling upgrade.',
-    suggestions: expect.arrayContaining([expect.stringContaining('Upgrade to 0.14.0 first.')]),
+    message: 'node1 runs 0.14.0, which is too old for a rolling upgrade.',
+    suggestions: expect.arrayContaining([expect.stringContaining('Upgrade to 0.15.0 first.')]),
   });
 });
 
 it('goes on to count the voters of the last release', async () => {
-  await expect(restart('0.14.0')).rejects.toMatchObject({ code: 'quorum-at-risk' });
+  await expect(restart('0.15.0')).rejects.toMatchObject({ code: 'quorum-at-risk' });
 });

@@ -25,12 +25,12 @@ function addNode(release: PeerRelease, level: number) {
 
 it.each([
   [{ levelMax: 4 }, 0],
-  [{ levelMax: 4, version: '0.13.0' }, 4],
-  [{ levelMax: 4, version: '0.14.0' }, 5],
+  [{ levelMax: 5, version: '0.14.0' }, 5],
+  [{ levelMax: 5, version: '0.15.0' }, 6],
 ])('refuses a node with %j at level %i', async (release, level) => {
   await expect(addNode(release, level)).rejects.toThrow('too old for this cluster. Nothing was changed.');
 });
 
 it('adds a node of the last release', async () => {
-  expect((await addNode({ levelMax: 5, version: '0.14.0' }, 5)).voters).toMatchObject([{ id: '2' }]);
+  expect((await addNode({ levelMax: 6, version: '0.15.0' }, 6)).voters).toMatchObject([{ id: '2' }]);
 });

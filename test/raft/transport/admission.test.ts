@@ -36,8 +36,8 @@ it.each([
   [undefined, undefined, 'foreign'],
   [undefined, 4, 'foreign'],
   ['0.9.0', 4, 'foreign'],
-  ['0.13.9', 4, 'foreign'],
-  ['0.14.0', 5, 'admitted'],
+  ['0.14.9', 5, 'foreign'],
+  ['0.15.0', 6, 'admitted'],
   ['0.100.0-rc.1', 4, 'admitted'],
   ['1.0.0', 5, 'admitted'],
 ])('version %s with level %s is %s, as a request and as a response', (version, levelMax, expected) => {

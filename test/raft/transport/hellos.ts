@@ -16,7 +16,7 @@ export function helloOf(id: string, change: Partial<Hello> = {}): Hello {
     term: term(1),
     lastIndex: logIndex(10),
     commitIndex: logIndex(10),
-    version: '0.14.0',
+    version: '0.15.0',
     stateHashes: [],
     ...change,
   };

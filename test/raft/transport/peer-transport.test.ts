@@ -45,7 +45,7 @@ class World {
     const members = ['1', '2', '3'].map((id) => ({ id: nodeId(id), url: `http://${id}`, incarnation: null }));
     const transport = new PeerTransport({
       ...hello,
-      version: '0.14.0',
+      version: '0.15.0',
       self: hello,
       name: `node${hello.id}`,
       levelMax: level,

@@ -39,7 +39,7 @@ class World {
     const url = `http://${hello.id}`;
     const transport = new PeerTransport({
       ...hello,
-      version: '0.14.0',
+      version: '0.15.0',
       self: hello,
       name: hello.id,
       levelMax: 0,

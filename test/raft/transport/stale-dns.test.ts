@@ -24,7 +24,7 @@ class World {
     }));
     const transport = new PeerTransport({
       ...hello,
-      version: '0.14.0',
+      version: '0.15.0',
       self: hello,
       name: `node${id}`,
       levelMax: 0,

@@ -16,15 +16,15 @@ function listProblems([first = '', second = '', third = '']: readonly string[], 
 }
 
 it.each([
-  [['0.6.0', '0.6.0', '0.15.0'], 'The release on node1 and node2 is too old to run beside that on node3.'],
-  [['0.15.0', '0.15.0', '0.13.0'], 'The release on node3 is too old to run beside that on node1 and node2.'],
+  [['0.6.0', '0.6.0', '0.16.0'], 'The release on node1 and node2 is too old to run beside that on node3.'],
+  [['0.16.0', '0.16.0', '0.14.0'], 'The release on node3 is too old to run beside that on node1 and node2.'],
 ])('with %j, the release is blamed instead of the network, and the leader keeps its quorum', (versions, message) => {
   expect(listProblems(versions, true)).toMatchObject([
     {
       code: 'release-too-old',
       message,
       suggestions: [
-        'Upgrade all nodes to 0.14.0 first, which works with both. Begin by running it on node3.',
+        'Upgrade all nodes to 0.15.0 first, which works with both. Begin by running it on node3.',
         'Or stop all nodes, copy their data directories as a way back, and start them all with the new release.',
       ],
     },
@@ -33,8 +33,8 @@ it.each([
 
 it.each([
   ['0.6.0', '0.6.0', '0.6.0'],
-  ['0.13.0', '0.14.0', '0.14.0'],
   ['0.14.0', '0.15.0', '0.15.0'],
+  ['0.15.0', '0.16.0', '0.16.0'],
 ])('%s, %s and %s run together, and a partition among them is reported', (...versions) => {
   expect(listProblems(versions)).toEqual([]);
   expect(listProblems(versions, true)).toMatchObject([{ code: 'partition' }]);
