@@ -8,7 +8,7 @@ import { runSteps, type Steps } from '../../lib/steps.ts';
 import type { VersionedCommands } from '../../raft/model/machine-versions.ts';
 import type { OnSparseArray } from './sparse-arrays.ts';
 import { createDamagedStateError, StateBuilder } from './state-builder.ts';
-import { generateTokens, type Token } from './state-tokens.ts';
+import { getTextLength, type Token, TokenReader } from './state-tokens.ts';
 
 const FORMAT_NAME = 'raft-machine';
 /** 0.3.0 reads only the plain format, so it is written whenever it can hold the content. */
@@ -22,6 +22,11 @@ const LINE_FEED = 0x0a;
  */
 const LINE_WEIGHT = 64 * 1024;
 const TOKEN_WEIGHT = 16;
+
+interface OpenLine {
+  tokens: Token[];
+  weight: number;
+}
 
 /** Everything that a defined machine replicates. */
 export interface DefinedState {
@@ -39,27 +44,36 @@ export interface DefinedState {
 /** Reads the state lazily: the state must not change until the caller has consumed the last line. */
 export function* encodeDefinedSnapshot(content: DefinedState, onSparse?: OnSparseArray): Generator<Uint8Array, void> {
   const { machineName, nowMs, enabledCommands, version = 1, prepared } = content;
-  yield encodeLine(
+  const header =
     version === 1 && prepared === undefined
       ? [FORMAT_NAME, PLAIN_FORMAT, machineName, nowMs, enabledCommands]
-      : [FORMAT_NAME, VERSIONED_FORMAT, machineName, nowMs, enabledCommands, { version, prepared }],
-  );
-  let line: Token[] = [];
-  let weight = 0;
-  for (const token of generateTokens(content.state, 'state', onSparse)) {
-    line.push(token);
-    const text = Array.isArray(token) ? token[1] : token;
-    weight += TOKEN_WEIGHT + (typeof text === 'string' ? text.length : 0);
-    if (weight < LINE_WEIGHT) continue;
-    yield encodeLine(line);
-    line = [];
-    weight = 0;
+      : [FORMAT_NAME, VERSIONED_FORMAT, machineName, nowMs, enabledCommands, { version, prepared }];
+  yield encodeUtf8(formatLine(header));
+  const reader = new TokenReader(content.state, onSparse);
+  const line: OpenLine = { tokens: [], weight: 0 };
+  while (!reader.isDone) {
+    const text = fillLines(line, reader.readStep());
+    if (text !== '') yield encodeUtf8(text);
   }
-  if (line.length > 0) yield encodeLine(line);
+  if (line.tokens.length > 0) yield encodeUtf8(formatLine(line.tokens));
 }
 
-function encodeLine(items: readonly unknown[]): Uint8Array {
-  return encodeUtf8(`${JSON.stringify(items)}\n`);
+/** Adds tokens to `line`, and returns the text of the lines that they complete. */
+function fillLines(line: OpenLine, tokens: readonly Token[]): string {
+  let text = '';
+  for (const token of tokens) {
+    line.tokens.push(token);
+    line.weight += TOKEN_WEIGHT + getTextLength(token);
+    if (line.weight < LINE_WEIGHT) continue;
+    text += formatLine(line.tokens);
+    line.tokens = [];
+    line.weight = 0;
+  }
+  return text;
+}
+
+function formatLine(items: readonly unknown[]): string {
+  return `${JSON.stringify(items)}\n`;
 }
 
 /** Works without the machine's definition. Errors: `damaged`, `unsupported`. */

@@ -11,8 +11,8 @@ import { getVersion, listStateKeys, listVersions, type UntypedDefinition } from 
 import { prepareLossCheck } from './lost-collections.ts';
 import type { OnSparseArray } from './sparse-arrays.ts';
 import { StateBuilder } from './state-builder.ts';
-import { generateTokens, type Token } from './state-tokens.ts';
-import { COST_PER_STEP, getTokenCost, hashToken } from './value-hash.ts';
+import { type Token, TokenReader } from './state-tokens.ts';
+import { hashToken } from './value-hash.ts';
 
 /** `JSON.parse` shares equal strings up to this length. */
 const INTERNED_LENGTH_MAX = 10;
@@ -148,12 +148,10 @@ function* copyInSteps(state: unknown, onSparse?: OnSparseArray, onToken?: (token
 }
 
 function* visitTokens(state: unknown, onSparse: OnSparseArray | undefined, visit: (token: Token) => void): Steps<void> {
-  let cost = 0;
-  for (const token of generateTokens(state, 'state', onSparse)) {
-    visit(token);
-    cost += getTokenCost(token);
-    if (cost < COST_PER_STEP) continue;
-    cost = 0;
+  const reader = new TokenReader(state, onSparse);
+  for (;;) {
+    for (const token of reader.readStep()) visit(token);
+    if (reader.isDone) return;
     yield;
   }
 }

@@ -16,6 +16,10 @@ export const HOLE = Symbol('hole');
 /** A `Map` has at most 2^24 entries, and a state may have more objects than that. */
 const IDS_PER_MAP = 2 ** 23;
 
+/** A step of this many values takes a few milliseconds at most. A state that needs only one counts as small. */
+const VALUES_PER_STEP = 10_000;
+const CHARACTERS_PER_VALUE = 64;
+
 /** An error shows at most this many steps of a path, and this many characters of a key. */
 const PATH_STEPS_MAX = 20;
 const KEY_LENGTH_MAX = 60;
@@ -65,31 +69,69 @@ export class Cursor {
 }
 
 /**
- * The state must not change until the last token is read. Throws `bad-request` if a value cannot be stored. The
- * message begins with the value's path, such as `state.jobs.get(7).run`. Calls `onSparse` before it reads the array
- * with which the holes of the state become too many.
+ * Reads the tokens of a state in steps. The state must not change until the last one. Calls `onSparse` before it reads
+ * the array with which the holes of the state become too many.
  */
-export function* generateTokens(state: unknown, rootName = 'state', onSparse?: OnSparseArray): Generator<Token, void> {
-  const ids = new ObjectIds();
-  let holesLeft = HOLES_MAX;
-  const stack: Cursor[] = [new Cursor([state], 'array')];
-  for (let cursor = stack.at(-1); cursor !== undefined; cursor = stack.at(-1)) {
-    const value = cursor.readNext();
-    if (value === END) stack.pop();
-    else if (typeof value === 'string' || typeof value === 'boolean' || value === null) yield value;
-    else if (typeof value === 'number') yield isJsonNumber(value) ? value : ['number', formatSpecialNumber(value)];
-    else if (typeof value === 'bigint') yield ['bigint', String(value)];
-    else if (value === undefined) yield ['undefined'];
-    else if (value === HOLE) yield ['hole'];
-    else {
-      const id = ids.findOrAdd(value);
-      if (id === undefined && holesLeft > 0 && Array.isArray(value)) {
-        holesLeft -= estimateHoles(value);
-        if (holesLeft <= 0) onSparse?.(formatPath(rootName, stack));
-      }
-      yield id === undefined ? openObject(value, classifyAt(value, rootName, stack), stack) : ['ref', id];
-    }
+export class TokenReader {
+  /** The number of values read so far. Long text counts as several. */
+  cost = 0;
+  readonly #ids = new ObjectIds();
+  readonly #stack: Cursor[];
+  readonly #onSparse: OnSparseArray | undefined;
+  readonly #rootName: string;
+  #holesLeft = HOLES_MAX;
+
+  constructor(state: unknown, onSparse?: OnSparseArray, rootName = 'state') {
+    this.#stack = [new Cursor([state], 'array')];
+    this.#onSparse = onSparse;
+    this.#rootName = rootName;
   }
+
+  get isDone(): boolean {
+    return this.#stack.length === 0;
+  }
+
+  /** Throws `bad-request` if a value cannot be stored. The message begins with its path, such as `state.jobs[7]`. */
+  readStep(): Token[] {
+    const stack = this.#stack;
+    const tokens: Token[] = [];
+    let textLength = 0;
+    while (stack.length > 0 && tokens.length + textLength / CHARACTERS_PER_VALUE <= VALUES_PER_STEP) {
+      const value = (stack[stack.length - 1] as Cursor).readNext();
+      if (typeof value === 'string') {
+        tokens.push(value);
+        textLength += value.length;
+      } else if (typeof value === 'number' && isJsonNumber(value)) tokens.push(value);
+      else if (value === END) stack.pop();
+      else {
+        const token = this.#toToken(value);
+        tokens.push(token);
+        textLength += getTextLength(token);
+      }
+    }
+    this.cost += tokens.length + textLength / CHARACTERS_PER_VALUE;
+    return tokens;
+  }
+
+  #toToken(value: unknown): Token {
+    if (typeof value === 'boolean' || value === null) return value;
+    if (typeof value === 'number') return ['number', formatSpecialNumber(value)];
+    if (typeof value === 'bigint') return ['bigint', String(value)];
+    if (value === undefined) return ['undefined'];
+    if (value === HOLE) return ['hole'];
+    const id = this.#ids.findOrAdd(value);
+    if (id !== undefined) return ['ref', id];
+    if (this.#holesLeft > 0 && Array.isArray(value)) {
+      this.#holesLeft -= estimateHoles(value);
+      if (this.#holesLeft <= 0) this.#onSparse?.(formatPath(this.#rootName, this.#stack));
+    }
+    return openObject(value, classifyAt(value, this.#rootName, this.#stack), this.#stack);
+  }
+}
+
+export function getTextLength(token: Token): number {
+  const content = typeof token === 'object' && token !== null ? token[1] : token;
+  return typeof content === 'string' ? content.length : 0;
 }
 
 function classifyAt(value: NonNullable<unknown>, rootName: string, stack: readonly Cursor[]): ObjectKind {
@@ -120,24 +162,25 @@ function formatStep({ container, position }: Cursor): string {
 
 /** Numbers the objects in the order of their first appearance, from 0. */
 class ObjectIds {
-  readonly #maps: Map<unknown, number>[] = [];
+  readonly #fullMaps: Map<unknown, number>[] = [];
+  #map = new Map<unknown, number>();
   #count = 0;
 
   /** Returns the id of a known object. For a new object, assigns the next id and returns undefined. */
   findOrAdd(object: unknown): number | undefined {
-    for (const map of this.#maps) {
-      const id = map.get(object);
-      if (id !== undefined) return id;
-    }
-    if (this.#count % IDS_PER_MAP === 0) this.#maps.push(new Map());
-    this.#maps.at(-1)?.set(object, this.#count++);
+    for (const map of this.#fullMaps) if (map.has(object)) return map.get(object);
+    const id = this.#map.getOrInsert(object, this.#count);
+    if (id < this.#count) return id;
+    if (++this.#count % IDS_PER_MAP > 0) return undefined;
+    this.#fullMaps.push(this.#map);
+    this.#map = new Map();
     return undefined;
   }
 }
 
 /** Returns the token of an object, and pushes the items of a container on `stack`. */
 export function openObject(value: object, kind: ObjectKind, stack: Cursor[]): Token {
-  if (kind === 'date') return [kind, (value as Date).toJSON()];
+  if (kind === 'date') return [kind, Number.isNaN((value as Date).getTime()) ? null : (value as Date).toISOString()];
   if (kind === 'bytes' || kind === 'buffer') return [kind, Buffer.from(value as Uint8Array).toString('base64')];
   const cursor = new Cursor(value, kind);
   stack.push(cursor);

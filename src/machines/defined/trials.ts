@@ -4,8 +4,7 @@
 import { isDeepStrictEqual, types } from 'node:util';
 import type { Clock } from '../../raft/ports.ts';
 import { StateBuilder } from './state-builder.ts';
-import { generateTokens, type Token } from './state-tokens.ts';
-import { getTokenCost } from './value-hash.ts';
+import { type Token, TokenReader } from './state-tokens.ts';
 
 /** A trial of a state with this many values takes a few milliseconds. */
 const VALUES_MAX = 10_000;
@@ -101,12 +100,10 @@ export function runOnCopy(before: readonly Token[], run: Run): Outcome {
 /** Returns undefined if the state is too large, or cannot be stored. */
 export function tryListTokens(state: unknown, valuesMax = VALUES_MAX): Token[] | undefined {
   const tokens: Token[] = [];
-  let cost = 0;
   try {
-    for (const token of generateTokens(state)) {
-      tokens.push(token);
-      cost += getTokenCost(token);
-      if (cost > valuesMax) return undefined;
+    for (const reader = new TokenReader(state); !reader.isDone;) {
+      tokens.push(...reader.readStep());
+      if (reader.cost > valuesMax) return undefined;
     }
   } catch {
     return undefined;

@@ -4,25 +4,15 @@
 
 import { hashInteger, hashText, INITIAL_HASH } from '../../lib/hash.ts';
 import type { OnSparseArray } from './sparse-arrays.ts';
-import { generateTokens, type Token } from './state-tokens.ts';
-
-/** A step of this cost takes a few milliseconds. */
-export const COST_PER_STEP = 8_192;
-const CHARACTERS_PER_COST = 64;
+import { type Token, TokenReader } from './state-tokens.ts';
 
 /** For each tag of an object: how many items follow it, per unit of its size. */
-const ITEMS_BY_TAG: Readonly<Record<string, number>> = {
-  array: 1,
-  set: 1,
-  map: 2,
-  object: 2,
-  dictionary: 2,
-  date: 0,
-  bytes: 0,
-  buffer: 0,
-};
+const ITEMS_BY_TAG = new Map(
+  Object.entries({ array: 1, set: 1, map: 2, object: 2, dictionary: 2, date: 0, bytes: 0, buffer: 0 }),
+);
 
 interface HashedObject {
+  readonly id: number;
   /** Covers the items, except for the content of `cyclicItems`. */
   hash: number;
   missingCount: number;
@@ -30,48 +20,46 @@ interface HashedObject {
   cyclicItems: HashedObject[] | undefined;
 }
 
+/** Of a complete object from which no cycle can be reached, only the hash is kept. As an int32, it needs no heap. */
+type KnownObject = HashedObject | number;
+
 /**
  * Works in steps of a few milliseconds, and yields the cost so far after each: about the number of values read. The
  * state must not change meanwhile. Throws `bad-request` if a value cannot be stored.
  */
 export function* hashValues(state: unknown, onSparse?: OnSparseArray): Generator<number, number> {
-  const root: HashedObject = { hash: INITIAL_HASH, missingCount: 1, cyclicItems: undefined };
-  const objects: HashedObject[] = [];
-  const parents: HashedObject[] = [];
-  let current = root;
-  let cost = 0;
-  let yieldedCost = 0;
-  for (const token of generateTokens(state, 'state', onSparse)) {
-    const isTagged = typeof token === 'object' && token !== null;
-    const content = isTagged ? token[1] : token;
-    const itemsPerSize = isTagged ? ITEMS_BY_TAG[token[0]] : undefined;
-    if (isTagged && token[0] === 'ref') addObject(current, objects[Number(content)] ?? root);
-    else if (itemsPerSize === undefined) addItem(current, hashToken(token));
-    else {
-      parents.push(current);
-      current = {
-        hash: hashToken(token),
-        missingCount: itemsPerSize && itemsPerSize * Number(content),
-        cyclicItems: undefined,
-      };
-      objects.push(current);
-    }
-    while (current.missingCount === 0 && current !== root) {
-      const parent = parents.pop() ?? root;
-      addObject(parent, current);
-      current = parent;
-    }
-    cost += getTokenCost(token);
-    if (cost - yieldedCost < COST_PER_STEP) continue;
-    yieldedCost = cost;
-    yield cost;
+  const reader = new TokenReader(state, onSparse);
+  const root: HashedObject = { id: -1, hash: INITIAL_HASH | 0, missingCount: 1, cyclicItems: undefined };
+  const objects: KnownObject[] = [];
+  const parents = [root];
+  for (;;) {
+    addTokens(reader.readStep(), parents, objects);
+    if (reader.isDone) return root.cyclicItems === undefined ? root.hash >>> 0 : hashCycles(objects);
+    yield reader.cost;
   }
-  return root.cyclicItems === undefined ? root.hash : hashCycles(objects);
 }
 
-export function getTokenCost(token: Token): number {
-  const content = typeof token === 'object' && token !== null ? token[1] : token;
-  return 1 + (typeof content === 'string' ? content.length / CHARACTERS_PER_COST : 0);
+function addTokens(tokens: readonly Token[], parents: HashedObject[], objects: KnownObject[]): void {
+  let current = parents.pop() as HashedObject;
+  for (const token of tokens) {
+    const isTagged = typeof token === 'object' && token !== null;
+    const itemsPerSize = isTagged ? ITEMS_BY_TAG.get(token[0]) : undefined;
+    if (isTagged && token[0] === 'ref') addObject(current, objects[Number(token[1])] as KnownObject);
+    else if (!isTagged || itemsPerSize === undefined) addItem(current, hashToken(token));
+    else {
+      parents.push(current);
+      const missingCount = itemsPerSize && itemsPerSize * Number(token[1]);
+      current = { id: objects.length, hash: hashToken(token) | 0, missingCount, cyclicItems: undefined };
+      objects.push(current);
+    }
+    while (current.missingCount === 0 && parents.length > 0) {
+      const complete = current.cyclicItems === undefined ? current.hash : current;
+      objects[current.id] = complete;
+      current = parents.pop() as HashedObject;
+      addObject(current, complete);
+    }
+  }
+  parents.push(current);
 }
 
 export function hashToken(token: Token): number {
@@ -81,21 +69,21 @@ export function hashToken(token: Token): number {
 }
 
 function addItem(parent: HashedObject, hash: number): void {
-  parent.hash = hashInteger(parent.hash, hash);
+  parent.hash = hashInteger(parent.hash, hash) | 0;
   parent.missingCount--;
 }
 
-function addObject(parent: HashedObject, object: HashedObject): void {
-  if (object.missingCount === 0 && object.cyclicItems === undefined) return addItem(parent, object.hash);
+function addObject(parent: HashedObject, object: KnownObject): void {
+  if (typeof object === 'number') return addItem(parent, object);
   parent.cyclicItems ??= [];
   parent.cyclicItems.push(object);
   addItem(parent, 0);
 }
 
 /** Counts equal objects once and in no order, so that it does not matter where a cycle is entered, or how often. */
-function hashCycles(objects: readonly HashedObject[]): number {
+function hashCycles(objects: readonly KnownObject[]): number {
   const hashes = new Set<number>();
-  for (const { hash, cyclicItems } of objects)
-    if (cyclicItems !== undefined) hashes.add(cyclicItems.reduce((mixed, item) => hashInteger(mixed, item.hash), hash));
+  for (const { hash, cyclicItems = [] } of objects.filter((each) => typeof each !== 'number'))
+    hashes.add(cyclicItems.reduce((mixed, item) => hashInteger(mixed, item.hash), hash));
   return [...hashes].reduce((sum, hash) => (sum + hash) >>> 0, 0);
 }

@@ -2,7 +2,7 @@ import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { defineMachine, testMachine } from '../../../src/index.ts';
 import { DefinedMachine } from '../../../src/machines/defined/defined-machine.ts';
 import { createSparseWarning, estimateHoles } from '../../../src/machines/defined/sparse-arrays.ts';
-import { generateTokens } from '../../../src/machines/defined/state-tokens.ts';
+import { TokenReader } from '../../../src/machines/defined/state-tokens.ts';
 import { toDefinedType } from '../../../src/machines/machine-type.ts';
 
 const createSparse = () => Object.assign([], { 912345678: 'secret' });
@@ -19,7 +19,7 @@ function interrupt(report: unknown): never {
 }
 
 const walk = (state: unknown) => {
-  for (const _token of generateTokens(state, 'state', interrupt));
+  for (const reader = new TokenReader(state, interrupt); !reader.isDone;) reader.readStep();
 };
 
 it.for<[string, () => unknown]>([

@@ -1,4 +1,6 @@
+import { crc32 } from 'node:zlib';
 import { expect, it } from 'vitest';
+import { encodeDefinedSnapshot } from '../../../src/machines/defined/defined-snapshot.ts';
 import { ResponseHashes } from '../../../src/machines/defined/determinism/response-hashes.ts';
 import { hashValues } from '../../../src/machines/defined/value-hash.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
@@ -51,4 +53,17 @@ it.each([
   ['state.keys()[0]', new Map([[/x/, 1]])],
 ])('names the path %s of a value that cannot be stored', (path, state) => {
   expect(() => hash(state)).toThrow(`${path}: `);
+});
+
+it('keeps the hashes and the snapshots of states that take several steps', () => {
+  const rows = Array.from({ length: 5_000 }, (_, id) => ({ id, name: 'é'.repeat(id % 200), at: new Date(id) }));
+  const shared = { byId: new Map(rows.entries()), rows, values: DIFFERENT_VALUES.slice(0, -4) };
+  const describe = (state: unknown) => {
+    const snapshot = encodeDefinedSnapshot({ machineName: 'm', nowMs: 0, enabledCommands: [], state });
+    return [hash(state), crc32(Buffer.concat([...snapshot]))];
+  };
+  // Release 0.15.0 gave these numbers.
+  expect([shared, [cycle, shared, cycle.next]].flatMap(describe)).toEqual([
+    1419226017, 3023668856, 1364328387, 501398752,
+  ]);
 });
