@@ -8,7 +8,7 @@ import { createMachineFlag, loadMachine } from '../cli/flags/machine-flag.ts';
 import { STDIO_PATH } from '../cli/flags/parse-values.ts';
 import { LiveArea } from '../cli/io/live-area.ts';
 import { writeNewFile } from '../cli/io/new-file.ts';
-import { hanging } from '../cli/io/paragraph.ts';
+import { hanging, printWarning } from '../cli/io/paragraph.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canRedraw } from '../cli/io/terminal.ts';
 import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-report.ts';
@@ -94,6 +94,7 @@ size, so your state stays as it is.`;
     this.continueWithoutOutput();
     const testScratch = async (scratch: Cluster) => {
       this.overrideClusterFlags({ dir: scratch.dir });
+      for (const text of type.warnings ?? []) printWarning(text);
       this.note(`Testing the machine in a temporary cluster: ${scratch.dir}`);
       return await this.#test(scratch, await MachineWorkload.create(scratch, type), flags);
     };

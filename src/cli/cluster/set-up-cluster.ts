@@ -12,6 +12,7 @@ import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 import { formatSnapshotPosition, loadSnapshotArgument } from '../backup/snapshot-argument.ts';
 import { STDIO_PATH } from '../flags/parse-values.ts';
+import { printWarning } from '../io/paragraph.ts';
 import { loadClusterMachine, requireLoadableMachine, requireRestorable } from '../node/machine-checks.ts';
 
 type SnapshotParameters = Parameters<typeof loadSnapshotArgument>;
@@ -52,7 +53,8 @@ export async function setUpCluster(
   const running = flags['if-needed'] ? await findRunningCluster(options) : undefined;
   if (running !== undefined) return { cluster: running, isRunning: true };
   const preparedCluster = await prepareCluster(options);
-  await requireLoadableMachine(await saveMachineFile(preparedCluster, machineFile));
+  const { warnings = [] } = await requireLoadableMachine(await saveMachineFile(preparedCluster, machineFile));
+  for (const text of warnings) printWarning(text);
   await saveSettings(preparedCluster, settings);
   if (snapshot !== undefined) await restoreAllNodes(preparedCluster, snapshot);
   // Mark the nodes that have data as "established", so that an empty data directory is later recognized as data loss.

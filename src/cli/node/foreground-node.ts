@@ -57,6 +57,7 @@ export async function runForegroundNode(flags: RunFlags, host: Host): Promise<vo
   });
   if (plaintextWarning !== undefined) logger.warn(plaintextWarning);
   for (const name of host.unknownVariables) logger.warn(`${name} is not a setting, and is ignored.`);
+  for (const warning of machine?.warnings ?? []) logger.warn(warning);
   const stopController = new AbortController();
   void host.waitForStopRequest().then((reason) => {
     logger.info(`stopping: ${reason}`);

@@ -11,17 +11,20 @@ import type { Snapshot } from '../../raft/model/snapshot.ts';
 import { getSnapshotMachineName } from '../../raft/sessions/session-snapshot.ts';
 import { loadMachine } from '../flags/machine-flag.ts';
 
+type LoadedMachine = ClusterMachine & { readonly warnings?: readonly string[] | undefined };
+
 /** Loads a value of `--machine`, to learn the machine's name. Errors: `usage`. */
-export async function loadClusterMachine(nameOrFile: string): Promise<ClusterMachine> {
+export async function loadClusterMachine(nameOrFile: string): Promise<LoadedMachine> {
   if (isBuiltInName(nameOrFile)) return { machine: nameOrFile };
-  return { machine: (await loadMachine(nameOrFile)).name, machineFile: nameOrFile };
+  const { name, warnings } = await loadMachine(nameOrFile);
+  return { machine: name, machineFile: nameOrFile, warnings };
 }
 
 /** Throws if the machine's file is missing or does not load, or if the cluster runs a different machine. */
 export async function requireLoadableMachine(
   cluster: Cluster,
   nameOrFile = requireMachineArgument(cluster),
-): Promise<ClusterMachine> {
+): Promise<LoadedMachine> {
   const loaded = await loadClusterMachine(nameOrFile);
   requireSameMachine(cluster, loaded);
   return loaded;
