@@ -10,11 +10,9 @@ it('logs the stack of a bug once, and none for a refusal', async () => {
   const parsePrice = (text: string) => BigInt(text);
   const machine = defineMachine({
     name: 'shop',
-    state: (): { shelf?: number[] } => ({}),
+    state: () => ({}),
     commands: {
       buy: (_state, text: string) => parsePrice(text),
-      open: (state) => void Object.assign(state, { shelf: [1] }),
-      take: (state) => Object(state).shelf.pop(),
       refuse() {
         throw new Error('Sold out');
       },
@@ -32,22 +30,30 @@ it('logs the stack of a bug once, and none for a refusal', async () => {
     await expect(node.queries.quote(text, PATIENT)).rejects.toThrow('Cannot convert');
   }
   await expect(node.commands.refuse(undefined, PATIENT)).rejects.toThrow('Sold out');
-  // The trial of `take` throws, because `open` is not applied yet.
-  await Array.fromAsync(node.client.commands(['open', 'take'], PATIENT));
   expect(warnings.filter((text) => text.includes('shop.'))).toEqual([
     expect.stringMatching(/^The command shop\.buy threw at index \d+\..*at parsePrice/s),
     expect.stringMatching(/^The query shop\.quote threw\..*at parsePrice/s),
   ]);
 });
 
+it('warns once of a command that looks wrong, and runs it', async () => {
+  const machine = defineMachine({
+    name: 'shop',
+    state: () => ({}),
+    commands: { year: () => new Date().getFullYear() },
+  });
+  const warnings: string[] = [];
+  const logger = { info: () => {}, warn: (text: string) => warnings.push(text) };
+  await using node = await startNode({ machine, dataDir: temporaryDirectory(), listen: '127.0.0.1:0', logger });
+  expect(await node.commands.year(undefined, PATIENT)).toBeGreaterThan(2_000);
+  expect(warnings.filter((text) => text.includes('shop.'))).toEqual([expect.stringContaining('Write new Date(now)')]);
+});
+
 it('names the command that hangs, and its index', async () => {
   const program = `
     import { writeSync } from 'node:fs';
     import { defineMachine, startNode } from 'raft-toolkit';
-    let runs = 0;
     const hang = (_state, _input, { index }) => {
-      // The first two runs are trials.
-      if (++runs <= 2) return;
       writeSync(2, 'entered ' + index + '\\n');
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 120000);
     };

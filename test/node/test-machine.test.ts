@@ -315,9 +315,11 @@ it('lets a command that has changed the state return something like it', async (
   expect([await commands.add(1), await commands.add(0)]).toEqual([{ total: 1 }, { total: 0 }]);
 });
 
-it('refuses a reducer also if the state is too large for a trial', async () => {
-  const state = () => Array<number>(20_000).fill(0);
-  const { commands } = testMachine(defineMachine({ name: 'm', state, commands: { add: (ids) => [...ids, 1] } }));
+it('refuses a reducer also if the state is large', async () => {
+  const state = () => ({ ids: Array<number>(20_000).fill(0), total: 0 });
+  const { commands } = testMachine(
+    defineMachine({ name: 'm', state, commands: { add: (all) => ({ ...all, total: 1 }) } }),
+  );
   await expect(commands.add()).rejects.toEqual(failure('The command m.add returned a new state'));
 });
 

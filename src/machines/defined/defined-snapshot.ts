@@ -5,10 +5,10 @@ import { decodeUtf8, encodeUtf8 } from '../../lib/bytes.ts';
 import { createOtherVersionError } from '../../lib/errors.ts';
 import { tryParseJson } from '../../lib/json.ts';
 import { runSteps, type Steps } from '../../lib/steps.ts';
+import type { StateSize } from '../../raft/machine-service.ts';
 import type { VersionedCommands } from '../../raft/model/machine-versions.ts';
-import type { OnSparseArray } from './sparse-arrays.ts';
 import { createDamagedStateError, StateBuilder } from './state-builder.ts';
-import { getTextLength, type Token, TokenReader } from './state-tokens.ts';
+import { BYTES_PER_VALUE, getTextLength, type ReadListeners, type Token, TokenReader } from './state-tokens.ts';
 
 const FORMAT_NAME = 'raft-machine';
 /** 0.3.0 reads only the plain format, so it is written whenever it can hold the content. */
@@ -23,11 +23,6 @@ const LINE_FEED = 0x0a;
 const LINE_WEIGHT = 64 * 1024;
 const TOKEN_WEIGHT = 16;
 
-interface OpenLine {
-  tokens: Token[];
-  weight: number;
-}
-
 /** Everything that a defined machine replicates. */
 export interface DefinedState {
   readonly machineName: string;
@@ -39,37 +34,33 @@ export interface DefinedState {
   /** See `CommandSet.prepared`. */
   readonly prepared?: VersionedCommands | undefined;
   readonly state: unknown;
+  /** Set by the decoder. */
+  readonly size?: StateSize;
 }
 
 /** Reads the state lazily: the state must not change until the caller has consumed the last line. */
-export function* encodeDefinedSnapshot(content: DefinedState, onSparse?: OnSparseArray): Generator<Uint8Array, void> {
+export function* encodeDefinedSnapshot(content: DefinedState, listeners?: ReadListeners): Generator<Uint8Array, void> {
   const { machineName, nowMs, enabledCommands, version = 1, prepared } = content;
   const header =
     version === 1 && prepared === undefined
       ? [FORMAT_NAME, PLAIN_FORMAT, machineName, nowMs, enabledCommands]
       : [FORMAT_NAME, VERSIONED_FORMAT, machineName, nowMs, enabledCommands, { version, prepared }];
   yield encodeUtf8(formatLine(header));
-  const reader = new TokenReader(content.state, onSparse);
-  const line: OpenLine = { tokens: [], weight: 0 };
+  const reader = new TokenReader(content.state, listeners);
+  let line: Token[] = [];
+  let weight = 0;
   while (!reader.isDone) {
-    const text = fillLines(line, reader.readStep());
+    let text = '';
+    for (const token of reader.readStep()) {
+      line.push(token);
+      weight += TOKEN_WEIGHT + getTextLength(token);
+      if (weight < LINE_WEIGHT) continue;
+      text += formatLine(line);
+      [line, weight] = [[], 0];
+    }
     if (text !== '') yield encodeUtf8(text);
   }
-  if (line.tokens.length > 0) yield encodeUtf8(formatLine(line.tokens));
-}
-
-/** Adds tokens to `line`, and returns the text of the lines that they complete. */
-function fillLines(line: OpenLine, tokens: readonly Token[]): string {
-  let text = '';
-  for (const token of tokens) {
-    line.tokens.push(token);
-    line.weight += TOKEN_WEIGHT + getTextLength(token);
-    if (line.weight < LINE_WEIGHT) continue;
-    text += formatLine(line.tokens);
-    line.tokens = [];
-    line.weight = 0;
-  }
-  return text;
+  if (line.length > 0) yield encodeUtf8(formatLine(line));
 }
 
 function formatLine(items: readonly unknown[]): string {
@@ -91,19 +82,23 @@ export function* decodeDefinedSnapshotInSteps(snapshot: Uint8Array): Steps<Defin
   if (format !== FORMAT_NAME || !Array.isArray(enabledCommands)) throw createDamagedStateError('it has no header');
   const { version, prepared } = formatVersion === PLAIN_FORMAT ? { version: 1 } : Object(versions);
   if (!Number.isInteger(version)) throw createDamagedStateError('its header has no version');
-  const state = yield* decodeState(snapshot.subarray(headerEnd));
-  return { machineName: String(machineName), nowMs: Number(nowMs), enabledCommands, version, prepared, state };
+  const content = yield* decodeState(snapshot.subarray(headerEnd));
+  return { machineName: String(machineName), nowMs: Number(nowMs), enabledCommands, version, prepared, ...content };
 }
 
-function* decodeState(lines: Uint8Array): Steps<unknown> {
+function* decodeState(lines: Uint8Array): Steps<Pick<DefinedState, 'state' | 'size'>> {
   const builder = new StateBuilder();
+  let bytes = 0;
   for (let start = 0; start < lines.length;) {
     const end = lines.indexOf(LINE_FEED, start) + 1 || lines.length;
-    for (const token of parseLine(lines.subarray(start, end))) builder.add(token);
+    for (const token of parseLine(lines.subarray(start, end))) {
+      builder.add(token);
+      bytes += BYTES_PER_VALUE + getTextLength(token);
+    }
     start = end;
     yield;
   }
-  return builder.finish();
+  return { state: builder.finish(), size: { objectCount: builder.objectCount, bytes, isDone: true } };
 }
 
 function parseLine(line: Uint8Array): readonly Token[] {

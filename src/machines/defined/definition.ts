@@ -68,14 +68,9 @@ export interface MachineDefinition<State, Commands, Queries> {
   readonly name: string;
   /** Returns a new initial state. It may hold JSON values, `undefined`, `Map`, `Set`, `bigint`, `Date` and bytes. */
   readonly state: () => State;
-  /**
-   * The leader tries each command's first 100 calls on copies of its applied state, and refuses one whose outcome
-   * depends on a clock or on chance. It then tries all calls of that command. The count restarts with each leader and
-   * version. A tried call runs, and so logs, three or four times. Trials need a state of at most 10,000 values, and get
-   * 1% of the time per handler. A result that resembles a new state is refused too: wrap it, as in `{ preview }`.
-   */
+  /** A node runs each call once, on the real state. Use `testMachine` to find a command that is not deterministic. */
   readonly commands: Commands;
-  /** Queries and timers are tried on a copy too, at any call, and fail if they change it. Queries have no schemas. */
+  /** A query or timer that is found to change the state fails, and the change is undone. Queries have no schemas. */
   readonly queries?: Queries;
   /** Checks the input of a command before it enters the log. The command gets the input as it was sent. */
   readonly schemas?: NoInfer<{

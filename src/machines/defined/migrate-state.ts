@@ -148,7 +148,7 @@ function* copyInSteps(state: unknown, onSparse?: OnSparseArray, onToken?: (token
 }
 
 function* visitTokens(state: unknown, onSparse: OnSparseArray | undefined, visit: (token: Token) => void): Steps<void> {
-  const reader = new TokenReader(state, onSparse);
+  const reader = new TokenReader(state, { onSparse });
   for (;;) {
     for (const token of reader.readStep()) visit(token);
     if (reader.isDone) return;

@@ -29,7 +29,6 @@ const COMMAND_HEAD_PATTERN = new RegExp(`^${NAME}(?:\\.${NAME}|:(?:enable|prepar
 const CALL_HEAD_BYTES = 130;
 
 const CALL_PATTERN = /^\s*(?:([\w-]+)\.)?([\w-]+)(?:\s+(\S.*)?)?$/s;
-const [DOT, SPACE] = encodeUtf8('. ');
 const VERSION_ENTRY_PATTERN = /^([\w-]+):(?:enable|(prepare|version) (\d+)) ([\w -]+)$/;
 
 /** Throws `bad-request` if the input cannot be encoded. */
@@ -45,15 +44,6 @@ export function parseCall(text: string): Call | undefined {
 /** Returns the name of a command without decoding its input; empty if the command is not a call. */
 export function getCallName(command: Uint8Array): string {
   return parseCall(decodeUtf8(command.subarray(0, CALL_HEAD_BYTES)))?.name ?? '';
-}
-
-/** Like `getCallName`, for a call in the form of `encodeCall`. Every write needs this, and a decoder is much slower. */
-export function getEncodedCallName(machineName: string, command: Uint8Array): string {
-  if (command[machineName.length] !== DOT) return '';
-  let name = '';
-  for (let at = machineName.length + 1; at < command.length && command[at] !== SPACE; at++)
-    name += String.fromCharCode(command[at] ?? 0);
-  return name;
 }
 
 /** Returns the start of a defined machine's entry, such as `queue.add` or `queue:enable`. */

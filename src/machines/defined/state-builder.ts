@@ -18,6 +18,10 @@ export class StateBuilder {
   readonly #objects: object[] = [];
   readonly #stack: OpenContainer[] = [{ kind: 'array', container: this.#root, missingCount: 1, key: undefined }];
 
+  get objectCount(): number {
+    return this.#objects.length;
+  }
+
   add(token: Token): void {
     const parent = this.#stack[this.#stack.length - 1];
     if (parent === undefined) throw createDamagedStateError('it continues after its end');
@@ -86,7 +90,7 @@ function addItem(parent: OpenContainer, item: unknown): void {
   else setOwnProperty(container as Record<string, unknown>, String(key), item);
 }
 
-function setOwnProperty(object: Record<string, unknown>, key: string, value: unknown): void {
+export function setOwnProperty(object: Record<string, unknown>, key: string, value: unknown): void {
   // An assignment to `__proto__` would change the prototype instead.
   if (key !== '__proto__') object[key] = value;
   else Object.defineProperty(object, key, { value, writable: true, enumerable: true, configurable: true });

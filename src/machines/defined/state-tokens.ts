@@ -4,6 +4,7 @@
 
 import { Buffer } from 'node:buffer';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
+import type { StateSize } from '../../raft/machine-service.ts';
 import { estimateHoles, HOLES_MAX, type OnSparseArray } from './sparse-arrays.ts';
 import { classifyObject, formatSpecialNumber, isJsonNumber, type ObjectKind } from './value-json.ts';
 
@@ -19,6 +20,9 @@ const IDS_PER_MAP = 2 ** 23;
 /** A step of this many values takes a few milliseconds at most. A state that needs only one counts as small. */
 const VALUES_PER_STEP = 10_000;
 const CHARACTERS_PER_VALUE = 64;
+
+/** About what a value takes on the heap, apart from its text. */
+export const BYTES_PER_VALUE = 12;
 
 /** An error shows at most this many steps of a path, and this many characters of a key. */
 const PATH_STEPS_MAX = 20;
@@ -68,23 +72,31 @@ export class Cursor {
   }
 }
 
-/**
- * Reads the tokens of a state in steps. The state must not change until the last one. Calls `onSparse` before it reads
- * the array with which the holes of the state become too many.
- */
-export class TokenReader {
+export interface ReadListeners {
+  /** Called before the array is read with which the holes of the state become too many. */
+  readonly onSparse?: OnSparseArray | undefined;
+  readonly onStep?: ((size: StateSize) => void) | undefined;
+}
+
+/** Reads the tokens of a state in steps. The state must not change until the last one. */
+export class TokenReader implements StateSize {
   /** The number of values read so far. Long text counts as several. */
   cost = 0;
+  bytes = 0;
   readonly #ids = new ObjectIds();
   readonly #stack: Cursor[];
-  readonly #onSparse: OnSparseArray | undefined;
+  readonly #listeners: ReadListeners;
   readonly #rootName: string;
   #holesLeft = HOLES_MAX;
 
-  constructor(state: unknown, onSparse?: OnSparseArray, rootName = 'state') {
+  constructor(state: unknown, listeners: ReadListeners = {}, rootName = 'state') {
     this.#stack = [new Cursor([state], 'array')];
-    this.#onSparse = onSparse;
+    this.#listeners = listeners;
     this.#rootName = rootName;
+  }
+
+  get objectCount(): number {
+    return this.#ids.count;
   }
 
   get isDone(): boolean {
@@ -110,7 +122,14 @@ export class TokenReader {
       }
     }
     this.cost += tokens.length + textLength / CHARACTERS_PER_VALUE;
+    this.bytes += tokens.length * BYTES_PER_VALUE + textLength;
+    this.#listeners.onStep?.(this);
     return tokens;
+  }
+
+  /** Lists the objects of a small state, once it has been read. */
+  listObjects(): object[] {
+    return [...this.#ids.newest.keys()];
   }
 
   #toToken(value: unknown): Token {
@@ -123,7 +142,7 @@ export class TokenReader {
     if (id !== undefined) return ['ref', id];
     if (this.#holesLeft > 0 && Array.isArray(value)) {
       this.#holesLeft -= estimateHoles(value);
-      if (this.#holesLeft <= 0) this.#onSparse?.(formatPath(this.#rootName, this.#stack));
+      if (this.#holesLeft <= 0) this.#listeners.onSparse?.(formatPath(this.#rootName, this.#stack));
     }
     return openObject(value, classifyAt(value, this.#rootName, this.#stack), this.#stack);
   }
@@ -162,18 +181,18 @@ function formatStep({ container, position }: Cursor): string {
 
 /** Numbers the objects in the order of their first appearance, from 0. */
 class ObjectIds {
-  readonly #fullMaps: Map<unknown, number>[] = [];
-  #map = new Map<unknown, number>();
-  #count = 0;
+  readonly #fullMaps: Map<object, number>[] = [];
+  newest = new Map<object, number>();
+  count = 0;
 
   /** Returns the id of a known object. For a new object, assigns the next id and returns undefined. */
-  findOrAdd(object: unknown): number | undefined {
+  findOrAdd(object: object): number | undefined {
     for (const map of this.#fullMaps) if (map.has(object)) return map.get(object);
-    const id = this.#map.getOrInsert(object, this.#count);
-    if (id < this.#count) return id;
-    if (++this.#count % IDS_PER_MAP > 0) return undefined;
-    this.#fullMaps.push(this.#map);
-    this.#map = new Map();
+    const id = this.newest.getOrInsert(object, this.count);
+    if (id < this.count) return id;
+    if (++this.count % IDS_PER_MAP > 0) return undefined;
+    this.#fullMaps.push(this.newest);
+    this.newest = new Map();
     return undefined;
   }
 }

@@ -3,8 +3,7 @@
 // and then stored the constant again. Backups and peers hold these hashes, so the algorithm must never change.
 
 import { hashInteger, hashText, INITIAL_HASH } from '../../lib/hash.ts';
-import type { OnSparseArray } from './sparse-arrays.ts';
-import { type Token, TokenReader } from './state-tokens.ts';
+import { type ReadListeners, type Token, TokenReader } from './state-tokens.ts';
 
 /** For each tag of an object: how many items follow it, per unit of its size. */
 const ITEMS_BY_TAG = new Map(
@@ -27,8 +26,8 @@ type KnownObject = HashedObject | number;
  * Works in steps of a few milliseconds, and yields the cost so far after each: about the number of values read. The
  * state must not change meanwhile. Throws `bad-request` if a value cannot be stored.
  */
-export function* hashValues(state: unknown, onSparse?: OnSparseArray): Generator<number, number> {
-  const reader = new TokenReader(state, onSparse);
+export function* hashValues(state: unknown, listeners?: ReadListeners): Generator<number, number> {
+  const reader = new TokenReader(state, listeners);
   const root: HashedObject = { id: -1, hash: INITIAL_HASH | 0, missingCount: 1, cyclicItems: undefined };
   const objects: KnownObject[] = [];
   const parents = [root];

@@ -1,5 +1,5 @@
-// A node tries calls on copies of the state, and replaces the state when it loads a snapshot. So a module that keeps
-// an object of the state, as in a cache, later reads one that no command changes any more.
+// A node replaces the state when it loads a snapshot. So a module that keeps an object of the state, as in a cache,
+// later reads one that no command changes any more.
 
 import { isObjectOrArray, isRecord } from '../../lib/json.ts';
 

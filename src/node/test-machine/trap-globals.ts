@@ -2,7 +2,6 @@ import crypto from 'node:crypto';
 import { syncBuiltinESMExports } from 'node:module';
 import { performance as nodePerformance } from 'node:perf_hooks';
 import { COMMAND_NOW, findTemporal, readCommandClock } from '../../machines/defined/command-clock.ts';
-import { replaceProperty } from '../../machines/defined/command-globals.ts';
 
 /** A use of the clock or of random numbers. */
 export interface ForbiddenCall {
@@ -11,6 +10,9 @@ export interface ForbiddenCall {
   /** The stack, from the caller on. */
   readonly stack: string;
 }
+
+/** Changes every field of a date. It goes back, because a logger that is sent ahead could delete its files as old. */
+const CLOCK_SHIFT_MS = -(((400 * 24 + 1) * 60 + 1) * 60 + 1) * 1_000 - 1;
 
 const TEMPORAL_CLOCKS = Object.keys(COMMAND_NOW).filter((key) => key !== 'timeZoneId');
 
@@ -66,4 +68,36 @@ export function trapGlobals(report: (call: ForbiddenCall) => void, includesImpor
     for (const undo of undoSteps) undo();
     if (includesImports) syncBuiltinESMExports();
   };
+}
+
+/** Gives another time to the clocks that have no trap, so that a command that uses one gets another outcome. */
+export function withOtherClock<Result>(run: () => Result): Result {
+  // Some clocks cannot be replaced, such as a subclass of `Date`, or a `Date.now` that was kept. So let them tick.
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1);
+  const [formats, clockMs] = [Intl.DateTimeFormat.prototype, Date.now() + CLOCK_SHIFT_MS];
+  const { format, formatToParts } = Object.getOwnPropertyDescriptors(formats);
+  const undoSteps = [
+    replaceProperty(formats, 'format', {
+      get() {
+        return (date = clockMs) => format.get?.call(this)(date);
+      },
+    }),
+    replaceProperty(formats, 'formatToParts', {
+      value(date = clockMs) {
+        return formatToParts.value?.call(this, date);
+      },
+    }),
+  ];
+  try {
+    return run();
+  } finally {
+    for (const undo of undoSteps) undo();
+  }
+}
+
+/** Returns a function that undoes the change. A property that the runtime protects stays as it is. */
+function replaceProperty(owner: object, key: string, replacement: PropertyDescriptor): () => void {
+  const original = Object.getOwnPropertyDescriptor(owner, key);
+  Reflect.defineProperty(owner, key, { ...replacement, configurable: true });
+  return () => (original ? Reflect.defineProperty(owner, key, original) : Reflect.deleteProperty(owner, key));
 }

@@ -38,41 +38,30 @@ it('reports a filling heap until data is deleted, however large the young genera
 });
 
 const QUEUE_PROGRAM = `
-  import { setTimeout as sleep } from 'node:timers/promises';
   import { defineMachine, startNode } from ${JSON.stringify(new URL('../../../dist/index.js', import.meta.url))};
-  const add = (jobs, job) => void jobs.push(job);
+  const add = (jobs, names) => void jobs.push(...names.map((to) => ({ to, tries: 0 })));
   const take = (jobs, count) => void jobs.splice(0, count);
-  const sweep = (jobs) => void jobs.splice(0, jobs.length, 'swept');
-  const timers = { sweep: (jobs) => (jobs[0] === 'due' ? 0 : undefined) };
-  const mark = (jobs) => void jobs.fill('due', 0, 1);
-  const commands = { add, take, sweep, mark };
-  const machine = defineMachine({ name: 'queue', version: 1, state: () => [], commands, timers, queries: { first: (jobs) => jobs[0] } });
-  const lines = [];
-  const logger = { info: (text) => lines.push(text), warn: (text) => lines.push(text) };
+  const machine = defineMachine({ name: 'queue', version: 1, state: () => [], commands: { add, take } });
+  const logger = { info() {}, warn() {} };
   const node = await startNode({ machine, dataDir: process.argv[1], listen: '127.0.0.1:0', logger });
   const call = (name, input) => node.commands[name](input, { timeoutMs: 20_000 }).then(() => 'ok', ({ code }) => code);
-  const waitFor = async (text) => {
-    for (gc(); !lines.join().includes(text); ) await sleep(50);
-  };
+  const addRows = () => (gc(), call('add', Array.from({ length: 10_000 }, (_, i) => 'user' + i + '@example.com')));
   const outcomes = {};
-  const ballast = [];
-  for (gc(); process.memoryUsage().heapUsed < 0.77 * 128 * 2 ** 20; gc())
-    for (let i = 0; i < 4; i++) ballast.push(new Array(2 ** 17).fill(0.5));
-  await waitFor('% full');
-  outcomes.addToSmallState = await call('add', 'job');
-  for (let i = 0; i < 12; i++) outcomes.addToLargeState = await call('add', String(i).padEnd(900_000));
-  outcomes.take = await call('take', 1);
-  await call('mark');
-  while ((await node.queries.first()) !== 'swept') await sleep(50);
-  ballast.length = 0;
-  await waitFor('heap usage is down');
-  outcomes.addWithRoom = await call('add', 'job');
+  do outcomes.add = await addRows();
+  while (outcomes.add === 'ok');
+  outcomes.usedShare = process.memoryUsage().heapUsed / 64 / 2 ** 20;
+  const snapshot = await fetch(new URL('/raft/snapshot', node.url));
+  await snapshot.body.pipeTo(new WritableStream());
+  outcomes.snapshot = snapshot.status;
+  outcomes.take = await call('take', 1e6);
+  while ((await addRows()) !== 'ok');
   await node.stop();
   console.log(JSON.stringify(outcomes));`;
 
-it('refuses only the commands that add to a large state, and only while the heap is full', async () => {
-  const args = ['--max-old-space-size=128', '--expose-gc', '--input-type=module', '--eval', QUEUE_PROGRAM];
+it('brakes a state of small rows while its snapshot still fits, until rows are deleted', async () => {
+  const args = ['--max-old-space-size=64', '--expose-gc', '--input-type=module', '--eval', QUEUE_PROGRAM];
   const { stdout } = await execa(process.execPath, [...args, temporaryDirectory()], { timeout: 50_000 });
-  const passed = { addToSmallState: 'ok', take: 'ok', addWithRoom: 'ok' };
-  expect(JSON.parse(stdout)).toEqual({ ...passed, addToLargeState: 'state-full' });
+  const { usedShare, ...outcomes } = JSON.parse(stdout);
+  expect(outcomes).toEqual({ add: 'state-full', snapshot: 200, take: 'ok' });
+  expect(usedShare).toBeLessThan(0.75);
 });

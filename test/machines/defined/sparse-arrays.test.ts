@@ -19,7 +19,7 @@ function interrupt(report: unknown): never {
 }
 
 const walk = (state: unknown) => {
-  for (const reader = new TokenReader(state, interrupt); !reader.isDone;) reader.readStep();
+  for (const reader = new TokenReader(state, { onSparse: interrupt }); !reader.isDone;) reader.readStep();
 };
 
 it.for<[string, () => unknown]>([
