@@ -7,6 +7,7 @@ import { setUpCluster } from '../../cli/cluster/set-up-cluster.ts';
 import { countFlag, dirFlags, integerFlag } from '../../cli/flags/flags.ts';
 import { createMachineFlag } from '../../cli/flags/machine-flag.ts';
 import { parseDirectory } from '../../cli/flags/parse-values.ts';
+import { printWarning } from '../../cli/io/paragraph.ts';
 import { getSignalExitCode } from '../../cli/io/signals.ts';
 import { describeIgnoredFlags } from '../../cli/node/ignored-flags.ts';
 import { formatOutputLine } from '../../cli/node/output-line.ts';
@@ -25,6 +26,7 @@ import type { ReadyCluster } from '../../operate/local/readiness.ts';
 import { completeRunningCluster, explainExit, startCluster } from '../../operate/local/start-cluster.ts';
 import { withStartLock } from '../../operate/local/start-lock.ts';
 import { superviseCluster } from '../../operate/local/supervise.ts';
+import { isDefinedName } from '../../raft/model/machine-name.ts';
 import { DEFAULT_TIMING } from '../../raft/model/timing.ts';
 
 export class ClusterUp extends BaseCommand {
@@ -112,6 +114,11 @@ nodes' output until you press Ctrl-C, which stops them all. A node that dies is 
       const absent = [...nodes.filter(({ state }) => state !== 'running'), ...ready.notFollowing];
       const layout = { count: flags.nodes, basePort: flags['base-port'] };
       this.note(describeIgnoredFlags(cluster, layout, ready.leader.members, absent)?.split('\n'));
+      // The nodes have logged these before their output is shown.
+      if (isDefinedName(cluster.machine)) {
+        const { findMachineFaults } = await import('../../operate/local/diagnose-start.ts');
+        for (const fault of await findMachineFaults(cluster)) printWarning(`${fault} See: ${suggest('status')}`);
+      }
       this.printResult({ leader: ready.leader.id, ...status, changed }, () =>
         renderReadyCluster(cluster, status, { ...ready, mode, origin, changed }),
       );

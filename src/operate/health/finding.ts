@@ -39,6 +39,11 @@ export function hasDataAtRisk(problems: readonly Pick<Problem, 'code'>[]): boole
   return problems.some(({ code }) => DATA_RISKS.includes(code));
 }
 
+/** Whether a problem shows that a state machine cannot keep what it has acknowledged. Other repairs need not wait. */
+export function isMachineFault({ code }: Pick<Problem, 'code'>): boolean {
+  return code === 'states-differ' || code === 'state-repaired' || code === 'state-unsavable';
+}
+
 export function suggestNetworkChecks(nodes: readonly ObservedNode[]): readonly string[] {
   return [
     ...suggestForFailure(nodes, ['unreachable'], (names) => [`Check the host and network of ${names}.`]),

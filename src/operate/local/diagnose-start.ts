@@ -4,6 +4,7 @@ import { RaftError } from '../../lib/errors.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { diagnose } from '../health/diagnose.ts';
 import { findBetterElectionTimeoutMs, proposeElectionTimeoutMs } from '../health/election-timeout.ts';
+import { isMachineFault } from '../health/finding.ts';
 import { observeCluster } from '../monitor/watch-cluster.ts';
 import { toTargetCluster } from '../target-cluster.ts';
 import type { Cluster } from './cluster-format.ts';
@@ -32,6 +33,11 @@ export async function diagnoseStart(cluster: Cluster, allowedDelayMs: number): P
       `Read their output: ${suggest('cluster logs')}`,
     ],
   };
+}
+
+export async function findMachineFaults(cluster: Cluster): Promise<readonly string[]> {
+  const { problems } = diagnose(await observeCluster(toTargetCluster(cluster)), { isLocal: true });
+  return problems.filter(isMachineFault).map(({ message }) => message);
 }
 
 /**

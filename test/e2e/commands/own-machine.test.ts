@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { copyFile, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { eventually } from '../../support/eventually.ts';
 import { TestCluster } from './cluster-runner.ts';
 
 const QUEUE_FILE = new URL('../../fixtures/machines/queue.js', import.meta.url);
@@ -59,4 +60,38 @@ describe('a local cluster with a machine from a file', () => {
     // The key-value store would get a note about the quotes.
     expect(await cluster.run('command', 'put "a b"')).toMatchObject({ code: 0, stdout: '"a b"\n', stderr: '' });
   });
+});
+
+it('warns once of a suspect command, and is loud about the difference that it causes, also after a restart', async () => {
+  await using cluster = await TestCluster.create();
+  const file = join(cluster.dir, '..', 'dice.mjs');
+  const commands = 'roll: (state) => (state.last = Math.random()), keep(state) { state.last = new URL("http://a"); }';
+  await writeFile(
+    file,
+    `export default { name: 'dice', version: 1, state: () => ({ last: 0 }), commands: { ${commands} } };`,
+  );
+  const waitForProblem = (problem: string) =>
+    eventually(problem, async () => {
+      const { code, stdout } = await cluster.run('status', '--json');
+      const codes = JSON.parse(stdout).problems.map((each: { code: string }) => each.code);
+      return codes.includes(problem) && !codes.includes('states-differ') ? code : undefined;
+    });
+
+  const started = await cluster.run(...UP, '-n', '2', '--machine', file);
+  expect(started.stderr.match(/Warning: .*/g)).toEqual([expect.stringContaining('dice.roll uses Math.random')]);
+  expect(await cluster.run('command', 'roll')).toMatchObject({ code: 0 });
+  expect(await waitForProblem('state-repaired')).toBe(78);
+  const restart = async () => {
+    await cluster.run('cluster', 'down');
+    return await cluster.run('cluster', 'up', '--detach');
+  };
+  // A snapshot spares the next replay the random command.
+  await restart();
+
+  await cluster.run('command', 'keep');
+  expect(await waitForProblem('state-unsavable')).toBe(78);
+  const { stderr } = await restart();
+  expect(stderr).toMatch(/Warning: The results of node\d differed.*Warning: The state of .* cannot be saved/s);
+  const { stdout } = await cluster.run('cluster', 'logs');
+  expect(stdout).toMatch(/dice\.roll uses Math\.random.*still has before-repair-/s);
 });

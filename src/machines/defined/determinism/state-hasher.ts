@@ -1,6 +1,7 @@
-import { toRaftError } from '../../../lib/errors.ts';
+import { getErrorMessage, toRaftError } from '../../../lib/errors.ts';
 import type { Logger } from '../../../lib/logger.ts';
 import { runSteps } from '../../../lib/steps.ts';
+import type { LogIndex } from '../../../raft/model/brands.ts';
 import type { Clock } from '../../../raft/ports.ts';
 import type { EntryPosition, StateReader } from '../../../raft/state-check.ts';
 import type { UnsavableState } from '../../../raft/stats.ts';
@@ -72,15 +73,15 @@ export class StateHasher {
   }
 
   /** Hashes the state at once, if that takes a single step and the budget allows it. */
-  hashIfCheap(onHashed: (hash: number) => void): void {
+  hashIfCheap({ index }: EntryPosition, onHashed: (hash: number) => void): void {
     const { clock, commandSet } = this.#deps;
     const startedAtMs = clock.nowMs();
     if (startedAtMs < this.#cheapHashDueMs || this.#periodMs > PERIOD_MS_MIN || commandSet.enabled.size === 0) return;
     try {
       const step = commandSet.hashValues().next();
       if (step.done === true) onHashed(step.value);
-    } catch {
-      // `#hash` reports a state that cannot be saved.
+    } catch (error) {
+      this.#reportUnsavable(index, error);
     }
     const pauseMs = (clock.nowMs() - startedAtMs) / CHEAP_TIME_SHARE;
     this.#cheapHashDueMs = Math.max(this.#cheapHashDueMs, startedAtMs - CHEAP_SAVING_MS_MAX) + pauseMs;
@@ -113,14 +114,18 @@ export class StateHasher {
       });
       this.#unsavable = undefined;
     } catch (error) {
-      const { code, message } = toRaftError(error);
-      if (code === 'stopping') return;
-      if (this.#unsavable === undefined)
-        this.#deps.logger.warn(`The state after entry ${index} cannot be saved: ${message}`);
-      this.#unsavable = { index, reason: message };
+      if (toRaftError(error).code === 'stopping') return;
+      this.#reportUnsavable(index, error);
     }
     this.#periodMs = computePeriodMs(cost);
     this.#onHashed(entry, hash);
+  }
+
+  #reportUnsavable(index: LogIndex, error: unknown): void {
+    const reason = getErrorMessage(error);
+    if (this.#unsavable === undefined)
+      this.#deps.logger.warn(`The state after entry ${index} cannot be saved: ${reason}`);
+    this.#unsavable = { index, reason };
   }
 }
 
