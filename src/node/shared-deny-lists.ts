@@ -9,7 +9,7 @@ import { DENY_FILE_BYTES_MAX, MEMBERS_MAX } from '../lib/limits.ts';
 import { createSafeLogger, type Logger } from '../lib/logger.ts';
 import { sleep } from '../lib/sys/sleep.ts';
 import { ExpectedCluster, HttpAgents } from '../net/http/agents.ts';
-import { getField, tryParseJsonBytes } from '../net/http/json.ts';
+import { tryParseJsonBytes } from '../net/http/json.ts';
 import { HEADERS, PATHS } from '../net/http/paths.ts';
 import { RateLimitedLogger } from '../net/http/rate-limited-logger.ts';
 import type { Credentials } from '../net/tls/credentials.ts';
@@ -117,19 +117,11 @@ async function fetchList(id: NodeId, agents: HttpAgents, options: SharingOptions
   const url = options.findUrl(id);
   // Without TLS, anyone could answer.
   if (!url?.startsWith('https:')) return;
-  const get = async (path: string) => {
-    const limits = { timeoutMs: FETCH_TIMEOUT_MS, responseBytesMax: LIST_BYTES_MAX, signal };
-    const response = await sendUnverified(agents, url, { method: 'GET', path, headers: {}, ...limits });
-    return response.type === 'answered' && response.headers[HEADERS.clusterId] === clusterId ? response : undefined;
-  };
-  const digest = denyList.memberLists.get(id)?.digest;
-  const response = await get(`${PATHS.denyList}?unless=${digest ?? ''}`);
-  if (response?.status === 200) denyList.setMemberList(id, decodeUtf8(response.body));
-  if (response?.status !== 404 || digest === undefined) return;
-  // The member was rolled back to 0.14.0, which does not say what it lists. Its last list holds until it lists nothing.
-  const stats = await get(PATHS.stats);
-  if (stats?.status === 200 && !getField(getField(tryParseJsonBytes(stats.body), 'denyList'), 'count'))
-    denyList.setMemberList(id, '');
+  const path = `${PATHS.denyList}?unless=${denyList.memberLists.get(id)?.digest ?? ''}`;
+  const limits = { timeoutMs: FETCH_TIMEOUT_MS, responseBytesMax: LIST_BYTES_MAX, signal };
+  const response = await sendUnverified(agents, url, { method: 'GET', path, headers: {}, ...limits });
+  if (response.type === 'answered' && response.headers[HEADERS.clusterId] === clusterId && response.status === 200)
+    denyList.setMemberList(id, decodeUtf8(response.body));
 }
 
 /** Connects only to the holder of this member's certificate, whoever else has its address or host name. */

@@ -95,8 +95,7 @@ describe.each(['leader', 'follower'])('at a %s', (nodeRole) => {
       expect(await send('write', PATHS.sessionCommand, command, SESSION)).toContain('not-permitted');
     }
     const renew = JSON.stringify({ op: 'renew', leases: [lease] });
-    const claim = { [HEADERS.roleChecked]: '1' };
-    expect(await send('write', PATHS.query, renew, claim)).toContain('not-permitted');
+    expect(await send('write', PATHS.query, renew)).toContain('not-permitted');
     expect(await send('admin', PATHS.query, renew)).toContain('"ended":[]');
     expect(await send('admin', PATHS.command, release)).toContain('"ok":true');
     expect(await reserve()).toBeGreaterThan(lease);

@@ -75,8 +75,6 @@ export const HEADERS = {
   forwarded: 'raft-forwarded',
   /** The name of the original client of a forwarded request. */
   caller: 'raft-caller',
-  /** Says that the forwarding node has checked the client's role. Without it, a leader of 0.14.0 allows only `write`. */
-  roleChecked: 'raft-role-checked',
   /** With `nodeId` and `incarnation`, identifies the responding node. Also sent with a forwarded request. */
   clusterId: 'raft-cluster-id',
   nodeId: 'raft-node-id',

@@ -200,7 +200,7 @@ describe.each(['leader', 'follower'])('a scoped caller at the %s', (role) => {
     const pickSpace = () => pickRandom(prng, ['', '', ' ', '\t', '\ufeff', '\u00a0', '\r']);
     const pickRequest = () =>
       pickRandom(prng, listRequests(pickRandom(prng, ['writes', 'reads', 'leases'] as const), pickName(), lease));
-    const forwarded = { 'raft-forwarded': '1', 'raft-role-checked': '1', 'raft-caller': btoa('vault') };
+    const forwarded = { 'raft-forwarded': '1', 'raft-caller': btoa('vault') };
 
     for (let count = 0; count < 500; count++) {
       const [path, fields] = pickRequest();

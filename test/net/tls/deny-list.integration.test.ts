@@ -6,7 +6,7 @@ import { join, relative } from 'node:path';
 import { connect, type TLSSocket } from 'node:tls';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { NodeProbe } from '../../../src/client/node-probe.ts';
-import { HEADERS, PATHS, STREAM_TARGET } from '../../../src/net/http/paths.ts';
+import { HEADERS, STREAM_TARGET } from '../../../src/net/http/paths.ts';
 import { CertificateAuthority } from '../../../src/net/tls/authority.ts';
 import { Credentials } from '../../../src/net/tls/credentials.ts';
 import type { Role } from '../../../src/net/tls/roles.ts';
@@ -288,28 +288,4 @@ it("only the holder of a member's certificate can speak for it", async () => {
   expect([(await send('ann', STATUS)).status, (await send('bob', STATUS)).status]).toEqual([200, 403]);
   standIn.setSecureContext(readPem(join(dataDir, '../2.pem')));
   await waitForStatus('ann', 403);
-});
-
-it('the list of a member that is rolled back to 0.14.0 holds until its file is empty', async () => {
-  const { dataDir, otherFile, second, send, waitForStatus } = await preparePair();
-  writeFileSync(otherFile, 'bob\n');
-  await waitForStatus('bob', 403);
-  await second.stop();
-  const { clusterId } = JSON.parse(readFileSync(join(dataDir, 'node.json'), 'utf8'));
-  let denyList = { count: 2, digest: 'bob and eve' };
-  let pollCount = 0;
-  const oldNode = createServer(new Credentials([join(dataDir, '../2.pem')]).identity.pem, ({ url }, response) => {
-    if (url?.startsWith(PATHS.denyList)) pollCount++;
-    response.writeHead(url === PATHS.stats ? 200 : 404, { [HEADERS.clusterId]: clusterId });
-    response.end(JSON.stringify(url === PATHS.stats ? { denyList } : {}));
-  });
-  oldNode.listen(Number(new URL(second.url).port), '127.0.0.1');
-  onTestFinished(() => void oldNode.close().closeAllConnections());
-
-  // A poll begins only once the previous one has been applied.
-  await eventually('the node polls again', () => pollCount >= 2 || undefined);
-  expect((await send('bob', STATUS)).status).toBe(403);
-
-  denyList = { count: 0, digest: 'nobody' };
-  await waitForStatus('bob', 200);
 });

@@ -133,21 +133,6 @@ describe('deny lists', () => {
     ]);
   });
 
-  it('name a node of the last release, which reports no gap and admits the client', () => {
-    const lacking = { ...deny('b'), denyGap: { name: 'ann', listedBy: '1' } };
-    const answer = threeNodes({ 3: { status: { version: '0.14.0' } } })[2]?.response;
-    const old = { ...(answer?.type === 'report' && answer.report), ...deny('b') };
-    expect(observe(deny('a'), lacking, old).problems).toContainEqual(
-      expect.objectContaining({
-        code: 'deny-lists-differ',
-        message: expect.stringMatching(/still have access.*node3/),
-      }),
-    );
-    expect(observe(lacking, lacking, old).problems).toContainEqual(
-      expect.objectContaining({ code: 'deny-lists-differ', message: expect.stringContaining('lists "ann"') }),
-    );
-  });
-
   it('are a problem if a line is unclear, even if they are equal', () => {
     const unclear = { denyList: { count: 1, digest: 'a', unclearLine: 4 } };
     expect(observe(unclear, unclear, unclear).problems).toMatchObject([

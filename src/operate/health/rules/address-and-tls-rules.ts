@@ -287,7 +287,7 @@ export function findPlaintextNodes({ nodes, membershipSource }: Observation): re
   return [{ code: 'accepts-plain', nodes: open, message, suggestions }];
 }
 
-/** A name holds only while a member lists it, and a node of 0.14.0 denies only what its own file lists. */
+/** A name holds only while a member lists it. */
 export function findDifferentDenyLists({ nodes }: Observation): readonly Finding[] {
   const running = nodes.filter(isRunning);
   const suggestions = ['Give every node the same names in its --deny-file.'];
@@ -297,9 +297,7 @@ export function findDifferentDenyLists({ nodes }: Observation): readonly Finding
     .sort((a, b) => (b.count ?? -1) - (a.count ?? -1) || b.group.length - a.group.length);
   // The member that lists the name may be down, so that only the other nodes' copies show it.
   const gap = running.find(({ report }) => report.denyGap !== undefined)?.report.denyGap;
-  // A node of the last release uses only its own file, so the comparison of the files says more.
-  const hasOneVersion = new Set(running.map(({ report }) => report.status.version)).size === 1;
-  if (gap !== undefined && (hasOneVersion || groups.length < 2)) {
+  if (gap !== undefined) {
     const lacking = running.filter(({ report }) => report.denyGap?.name === gap.name);
     const message = `The deny lists differ: node ${gap.listedBy} lists ${JSON.stringify(gap.name)}, but ${formatNodeNames(lacking)} ${lacking.length === 1 ? 'does' : 'do'} not. The name is denied only while a member lists it.`;
     return [{ code: 'deny-lists-differ', nodes: lacking, message, suggestions }];

@@ -192,11 +192,9 @@ function suggestDump(name: string, from: number, to: number): Suggestion {
 }
 
 function describeRepairs(nodes: readonly ObservedNode[]): readonly string[] {
-  const obstacles = nodes.filter(isRunning).flatMap(({ name, report }) => {
-    const { repairs } = report.stats;
-    if (repairs === undefined)
-      return `${name} runs a release that neither repairs its state nor notices a repair. Upgrade it.`;
-    return repairs.obstacle === undefined ? [] : `${name} is not repaired: ${repairs.obstacle}`;
+  const obstacles = nodes.flatMap(({ name, report }) => {
+    const obstacle = report?.stats.repairs?.obstacle;
+    return obstacle === undefined ? [] : `${name} is not repaired: ${obstacle}`;
   });
   return ["Keep the leader running: each follower that differs from it takes the leader's state.", ...obstacles];
 }

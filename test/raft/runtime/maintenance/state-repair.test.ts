@@ -3,7 +3,6 @@ import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
 import { decodeSnapshot } from '../../../../src/logfmt/snapshot.ts';
 import { DefinedMachine } from '../../../../src/machines/defined/defined-machine.ts';
 import { decodeDefinedSnapshot } from '../../../../src/machines/defined/defined-snapshot.ts';
-import { DeterminismCheck } from '../../../../src/machines/defined/determinism/determinism-check.ts';
 import { decodeResponse } from '../../../../src/machines/defined/protocol.ts';
 import { logIndex, parseSessionId, term } from '../../../../src/raft/model/brands.ts';
 import { Applier } from '../../../../src/raft/runtime/applier.ts';
@@ -325,19 +324,6 @@ describe('repairs', () => {
     await tills.differOnce([tills.third]);
     await tills.waitForRepairs(tills.second);
     expect(times).toHaveLength(1);
-    await tills.waitForRepairs(tills.third);
-  });
-
-  it('begin in the order of the IDs under a leader of 0.14.0, which would serve all at once', async () => {
-    const { get } = Object.getOwnPropertyDescriptor(DeterminismCheck.prototype, 'helloHashes') ?? {};
-    vi.spyOn(DeterminismCheck.prototype, 'helloHashes', 'get').mockImplementation(function (this: unknown) {
-      return { ...get?.call(this), restoreCount: undefined, isRepairing: undefined };
-    });
-    const tills = await startTills();
-    await tills.differOnce([tills.second, tills.third]);
-    await tills.waitForRepairs(tills.second);
-    await tills.wait(1_500);
-    expect(tills.listFiles(tills.third, KEPT)).toEqual([]);
     await tills.waitForRepairs(tills.third);
   });
 
