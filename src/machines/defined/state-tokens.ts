@@ -18,7 +18,7 @@ export const HOLE = Symbol('hole');
 const IDS_PER_MAP = 2 ** 23;
 
 /** A step of this many values takes a few milliseconds at most. A state that needs only one counts as small. */
-const VALUES_PER_STEP = 10_000;
+export const VALUES_PER_STEP = 10_000;
 const CHARACTERS_PER_VALUE = 64;
 
 /** About what a value takes on the heap, apart from its text. */
@@ -104,19 +104,15 @@ export class TokenReader implements StateSize {
   }
 
   /** Throws `bad-request` if a value cannot be stored. The message begins with its path, such as `state.jobs[7]`. */
-  readStep(): Token[] {
+  readStep(valuesMax = VALUES_PER_STEP): Token[] {
     const stack = this.#stack;
     const tokens: Token[] = [];
     let textLength = 0;
-    while (stack.length > 0 && tokens.length + textLength / CHARACTERS_PER_VALUE <= VALUES_PER_STEP) {
+    while (stack.length > 0 && tokens.length + textLength / CHARACTERS_PER_VALUE <= valuesMax) {
       const value = (stack[stack.length - 1] as Cursor).readNext();
-      if (typeof value === 'string') {
-        tokens.push(value);
-        textLength += value.length;
-      } else if (typeof value === 'number' && isJsonNumber(value)) tokens.push(value);
-      else if (value === END) stack.pop();
+      if (value === END) stack.pop();
       else {
-        const token = this.#toToken(value);
+        const token = typeof value === 'string' ? value : this.#toToken(value);
         tokens.push(token);
         textLength += getTextLength(token);
       }
@@ -133,8 +129,8 @@ export class TokenReader implements StateSize {
   }
 
   #toToken(value: unknown): Token {
+    if (typeof value === 'number') return isJsonNumber(value) ? value : ['number', formatSpecialNumber(value)];
     if (typeof value === 'boolean' || value === null) return value;
-    if (typeof value === 'number') return ['number', formatSpecialNumber(value)];
     if (typeof value === 'bigint') return ['bigint', String(value)];
     if (value === undefined) return ['undefined'];
     if (value === HOLE) return ['hole'];

@@ -5,13 +5,15 @@ import { isDeepStrictEqual, types } from 'node:util';
 import { MINUTE_MS, SECOND_MS } from '../../lib/time.ts';
 import type { Clock } from '../../raft/ports.ts';
 import { setOwnProperty } from './state-builder.ts';
-import { TokenReader } from './state-tokens.ts';
+import { TokenReader, VALUES_PER_STEP } from './state-tokens.ts';
 
 /** The share of time for all checks together, and how much of it can be saved up. */
 const TIME_SHARE = 0.01;
 const SAVED_MS_MAX = 20;
 /** The savings that a check leaves: to the handlers that are called rarely, and to those that must not write. */
 const RESERVE_MS = { rare: 0, frequent: SAVED_MS_MAX / 2, command: SAVED_MS_MAX - 1 };
+/** Few commands ever throw. Until one has, only a state of at most this many values is read for it. */
+const COMMAND_VALUES_MAX = 500;
 /** The clock of a simulation stands still during a check. */
 const READ_MS_MIN = 0.02;
 
@@ -20,8 +22,8 @@ export class WriteCheck {
   readonly #handlers = new Map<string, { checkedAtMs: number; hasWritten: boolean }>();
   /** The time up to which the budget is spent. */
   #spentAtMs = Number.NEGATIVE_INFINITY;
-  /** Finding out that a state is large can be slow, but it may shrink again. */
-  #nextSizeCheckAtMs = Number.NEGATIVE_INFINITY;
+  /** By number of values, since when the state is known to have more. Finding that out can be slow. */
+  readonly #largerSinceMs = new Map<number, number>();
 
   constructor(clock: Pick<Clock, 'nowMs'>) {
     this.#clock = clock;
@@ -38,7 +40,8 @@ export class WriteCheck {
     handler.checkedAtMs = nowMs;
     // A faulty handler must not use up the time of the others.
     const charge = <Result>(work: () => Result) => (handler.hasWritten ? work() : this.#charge(work));
-    const before = charge(() => this.#readIfSmall(state));
+    if (this.#isKnownLarger(VALUES_PER_STEP)) return;
+    const before = charge(() => this.#readIfSmall(state, VALUES_PER_STEP));
     if (before === undefined) return;
     const undoSteps = charge(() => before.reader.listObjects().map(prepareUndo));
     return () => {
@@ -51,21 +54,24 @@ export class WriteCheck {
 
   /** Call it before a command runs. The returned function says if the state has changed since. */
   beginCommand(state: unknown, hasThrown: boolean): (() => boolean) | undefined {
-    if (!this.#hasTime(hasThrown ? 'frequent' : 'command')) return;
-    const before = this.#charge(() => this.#readIfSmall(state));
+    const valuesMax = hasThrown ? VALUES_PER_STEP : COMMAND_VALUES_MAX;
+    if (this.#isKnownLarger(valuesMax) || !this.#hasTime(hasThrown ? 'frequent' : 'command')) return;
+    const before = this.#charge(() => this.#readIfSmall(state, valuesMax));
     return before && (() => !this.#charge(() => isDeepStrictEqual(before.tokens, readSmallState(state)?.tokens)));
   }
 
   #hasTime(priority: keyof typeof RESERVE_MS): boolean {
-    return (
-      this.#clock.nowMs() >= Math.max(this.#nextSizeCheckAtMs, this.#spentAtMs + RESERVE_MS[priority] / TIME_SHARE)
-    );
+    return this.#clock.nowMs() >= this.#spentAtMs + RESERVE_MS[priority] / TIME_SHARE;
   }
 
-  #readIfSmall(state: unknown): ReturnType<typeof readSmallState> {
-    if (this.#clock.nowMs() < this.#nextSizeCheckAtMs) return undefined;
-    const content = readSmallState(state);
-    if (content === undefined) this.#nextSizeCheckAtMs = this.#clock.nowMs() + MINUTE_MS;
+  /** A state may shrink again, so this holds for a minute. */
+  #isKnownLarger(valuesMax: number): boolean {
+    return this.#clock.nowMs() < (this.#largerSinceMs.get(valuesMax) ?? Number.NEGATIVE_INFINITY) + MINUTE_MS;
+  }
+
+  #readIfSmall(state: unknown, valuesMax: number): ReturnType<typeof readSmallState> {
+    const content = readSmallState(state, valuesMax);
+    if (content === undefined) this.#largerSinceMs.set(valuesMax, this.#clock.nowMs());
     return content;
   }
 
@@ -79,10 +85,10 @@ export class WriteCheck {
 }
 
 /** A snapshot or hash reads such a state in one step too, so no undo can disturb one that is under way. */
-function readSmallState(state: unknown) {
+function readSmallState(state: unknown, valuesMax?: number) {
   const reader = new TokenReader(state);
   try {
-    const tokens = reader.readStep();
+    const tokens = reader.readStep(valuesMax);
     return reader.isDone ? { reader, tokens } : undefined;
   } catch {
     // The state's hash reports a value that cannot be stored.

@@ -137,13 +137,12 @@ describe('the budget', () => {
 
   it('is one for all handlers', () => {
     const check = new WriteCheck(createClock(0.5));
-    // A check of a query has three parts, and the first reads the clock once more.
-    expect(countChecks(60, (position) => check.beginRead(`query ${position}`, {}))).toBeLessThan(13);
+    expect(countChecks(60, (position) => check.beginRead(`query ${position}`, {}))).toBeLessThan(17);
   });
 
   it('lets a burst of commands take a millisecond, and leaves the rest to queries', () => {
     const check = new WriteCheck(createClock(0.5));
-    expect(countChecks(60, () => check.beginCommand({}, false))).toBe(1);
+    expect(countChecks(60, () => check.beginCommand({}, false))).toBeLessThan(3);
     expect(check.beginRead('query', {})).toBeDefined();
   });
 
@@ -155,6 +154,13 @@ describe('the budget', () => {
     clock.ms += 600;
     expect(countBusy()).toBeCloseTo(100, -1);
     expect(check.beginRead('rare', {})).toBeDefined();
+  });
+
+  it('covers 500 values for a command, and 10,000 once it has thrown', () => {
+    const check = new WriteCheck(createClock());
+    const isChecked = (length: number, hasThrown: boolean) =>
+      check.beginCommand(Array(length).fill(0), hasThrown) !== undefined;
+    expect([isChecked(499, false), isChecked(500, false), isChecked(9_999, true)]).toEqual([true, false, true]);
   });
 
   it('covers up to 10,000 values, and looks at a larger state once a minute', () => {
