@@ -147,12 +147,17 @@ describe('after a clean stop', () => {
     expect(await deploy(node, { ...ORIGINAL, version: 2, previous: OTHER_RESULT })).toEqual(REFUSED);
   });
 
-  it('releases the replayed state before it loads the snapshot', async () => {
-    const { node, deploy } = await startCounter();
-    const discard = vi.spyOn(DefinedMachine.prototype, 'discardState');
-    const restore = vi.spyOn(DefinedMachine.prototype, 'restore');
-    await deploy(node, defineRebuilt());
-    expect(discard).toHaveBeenCalledBefore(restore);
+  it('keeps the replayed state, whose objects the module may have cached', async () => {
+    const { node, add, deploy, readTotal } = await startCounter();
+    let cached: State | undefined;
+    const caching = defineCounter((state, amount) => {
+      cached ??= state;
+      cached.total += amount;
+      return ++cached.count;
+    });
+    await deploy(node, caching);
+    await add(1);
+    expect(await readTotal(node)).toBe(6);
   });
 
   it('starts without the version that the replay would need', async () => {
@@ -180,7 +185,10 @@ describe('after a clean stop', () => {
       workMs += 6_000;
       return amount;
     });
+    const discard = vi.spyOn(DefinedMachine.prototype, 'discardState');
+    const restore = vi.spyOn(DefinedMachine.prototype, 'restore');
     expect(await deploy(node, slow)).toBe(STARTED);
+    expect(discard).toHaveBeenCalledBefore(restore);
     expect([workMs, await readTotal(node)]).toEqual([12_000, 9]);
     expect(listChecks().at(-1)).toContain('takes more than');
   });
