@@ -18,12 +18,14 @@ function listSuspicions(source: string): string[] {
   const code = ` ${words.join(' ')} `;
   const state = words[words[1] === '=>' ? 0 : words.indexOf('(') + 1];
   const spreads = code.matchAll(/ (?:=> |return )(?:\( )?(?:\{ \.\.\. (\S+) [,}]|\[ \.\.\. (\S+) ,)/g);
+  const isShadowed = code.includes(` ( ${state} => `) || code.includes(` ( ( ${state} `);
   return [
     / new Date (?!\.|\( [^)])/.test(code) &&
       'calls new Date(). If that reaches the state or the result, the nodes will differ. Write new Date(now), with now from the third argument.',
     code.includes(' Math . random ') && `uses Math.random. ${RANDOM_ADVICE}`,
     code.includes(' randomUUID ') && `uses randomUUID. ${RANDOM_ADVICE}`,
-    spreads.some((match) => (match[1] ?? match[2]) === state) &&
-      'returns a copy of the state, which is not stored. Change the state in place, as in state.total += n.',
+    !isShadowed &&
+      spreads.some((match) => (match[1] ?? match[2]) === state) &&
+      'returns a copy of the state, which is only its result, and is not stored. Make every change in place, as in state.total += n.',
   ].filter((suspicion) => suspicion !== false);
 }

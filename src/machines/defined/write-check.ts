@@ -5,11 +5,11 @@ import { isDeepStrictEqual, types } from 'node:util';
 import { MINUTE_MS, SECOND_MS } from '../../lib/time.ts';
 import type { Clock } from '../../raft/ports.ts';
 import { setOwnProperty } from './state-builder.ts';
-import { TokenReader, VALUES_PER_STEP } from './state-tokens.ts';
+import { type Token, TokenReader, VALUES_PER_STEP } from './state-tokens.ts';
 
 /** The share of time for all checks together, and how much of it can be saved up. */
 const TIME_SHARE = 0.01;
-const SAVED_MS_MAX = 20;
+const SAVED_MS_MAX = 50;
 /** The savings that a check leaves: to the handlers that are called rarely, and to those that must not write. */
 const RESERVE_MS = { rare: 0, frequent: SAVED_MS_MAX / 2, command: SAVED_MS_MAX - 1 };
 /** Few commands ever throw. Until one has, only a state of at most this many values is read for it. */
@@ -45,7 +45,7 @@ export class WriteCheck {
     if (before === undefined) return;
     const undoSteps = charge(() => before.reader.listObjects().map(prepareUndo));
     return () => {
-      if (charge(() => isDeepStrictEqual(before.tokens, readSmallState(state)?.tokens))) return false;
+      if (charge(() => hasTokens(state, before.tokens))) return false;
       handler.hasWritten = true;
       for (const undo of undoSteps) undo();
       return true;
@@ -57,7 +57,7 @@ export class WriteCheck {
     const valuesMax = hasThrown ? VALUES_PER_STEP : COMMAND_VALUES_MAX;
     if (this.#isKnownLarger(valuesMax) || !this.#hasTime(hasThrown ? 'frequent' : 'command')) return;
     const before = this.#charge(() => this.#readIfSmall(state, valuesMax));
-    return before && (() => !this.#charge(() => isDeepStrictEqual(before.tokens, readSmallState(state)?.tokens)));
+    return before && (() => !this.#charge(() => hasTokens(state, before.tokens)));
   }
 
   #hasTime(priority: keyof typeof RESERVE_MS): boolean {
@@ -94,6 +94,10 @@ function readSmallState(state: unknown, valuesMax?: number) {
     // The state's hash reports a value that cannot be stored.
     return undefined;
   }
+}
+
+function hasTokens(state: unknown, tokens: readonly Token[]): boolean {
+  return JSON.stringify(readSmallState(state)?.tokens) === JSON.stringify(tokens);
 }
 
 /** Returns a function that puts the present items back into the same object, which a module may have cached. */

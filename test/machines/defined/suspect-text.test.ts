@@ -30,6 +30,8 @@ it.for([
   '(s) => { throw new Error("Do not send Math.random() or " + `new Date()` + /randomUUID/); }',
   '(state) => ({ ...state.settings, a: 1 })',
   '(state, row) => ({ ...row, id: state.next++ })',
+  '(s, rows) => { s.rows = rows.map(s => ({ ...s, a: 1 })); }',
+  '(s, rows) => { s.rows = rows.map((s, i) => ({ ...s, i })); }',
   '(ids) => [...ids].sort()',
   '(state) => { const copy = { ...state, a: 1 }; }',
 ])('accepts %s', (source) => {

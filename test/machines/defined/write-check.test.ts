@@ -137,7 +137,7 @@ describe('the budget', () => {
 
   it('is one for all handlers', () => {
     const check = new WriteCheck(createClock(0.5));
-    expect(countChecks(60, (position) => check.beginRead(`query ${position}`, {}))).toBeLessThan(17);
+    expect(countChecks(60, (position) => check.beginRead(`query ${position}`, {}))).toBeLessThan(40);
   });
 
   it('lets a burst of commands take a millisecond, and leaves the rest to queries', () => {
@@ -150,7 +150,7 @@ describe('the budget', () => {
     const clock = createClock();
     const check = new WriteCheck(clock);
     const countBusy = () => countChecks(1_000, () => check.beginRead('busy', {}));
-    expect(countBusy()).toBeLessThan(200);
+    expect(countBusy()).toBeLessThan(450);
     clock.ms += 600;
     expect(countBusy()).toBeCloseTo(100, -1);
     expect(check.beginRead('rare', {})).toBeDefined();
