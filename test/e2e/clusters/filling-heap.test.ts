@@ -38,6 +38,7 @@ it('reports a filling heap until data is deleted, however large the young genera
 });
 
 const QUEUE_PROGRAM = `
+  import { setTimeout as sleep } from 'node:timers/promises';
   import { defineMachine, startNode } from ${JSON.stringify(new URL('../../../dist/index.js', import.meta.url))};
   const add = (jobs, names) => void jobs.push(...names.map((to) => ({ to, tries: 0 })));
   const take = (jobs, count) => void jobs.splice(0, count);
@@ -45,7 +46,7 @@ const QUEUE_PROGRAM = `
   const logger = { info() {}, warn() {} };
   const node = await startNode({ machine, dataDir: process.argv[1], listen: '127.0.0.1:0', logger });
   const call = (name, input) => node.commands[name](input, { timeoutMs: 20_000 }).then(() => 'ok', ({ code }) => code);
-  const addRows = () => (gc(), call('add', Array.from({ length: 10_000 }, (_, i) => 'user' + i + '@example.com')));
+  const addRows = () => (gc(), call('add', Array.from({ length: 4_000 }, (_, i) => 'user' + i + '@example.com')));
   const outcomes = {};
   do outcomes.add = await addRows();
   while (outcomes.add === 'ok');
@@ -54,7 +55,7 @@ const QUEUE_PROGRAM = `
   await snapshot.body.pipeTo(new WritableStream());
   outcomes.snapshot = snapshot.status;
   outcomes.take = await call('take', 1e6);
-  while ((await addRows()) !== 'ok');
+  while ((await addRows()) !== 'ok') await sleep(50);
   await node.stop();
   console.log(JSON.stringify(outcomes));`;
 

@@ -3,9 +3,9 @@ import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { defineMachine } from '../../../src/machines/defined/definition.ts';
 import { decodeResponse } from '../../../src/machines/defined/protocol.ts';
 import { toDefinedType } from '../../../src/machines/machine-type.ts';
-import type { StateSize } from '../../../src/raft/machine-service.ts';
+import type { HeapVerdict, StateSize } from '../../../src/raft/machine-service.ts';
 import { INDEX_ZERO, parseSessionId } from '../../../src/raft/model/brands.ts';
-import { calmCluster, outcomeOf, pause, serverOf } from '../../support/sim-scenario.ts';
+import { calmCluster, outcomeOf, pause, runUntil, serverOf } from '../../support/sim-scenario.ts';
 
 type State = { ids: unknown[] };
 
@@ -24,9 +24,8 @@ async function start() {
     defineMachine({ name: 'm', version: 1, state: (): State => ({ ids: [] }), commands, queries, timers }),
   );
   const sizes: string[] = [];
-  const onStateRead = ({ objectCount, bytes }: StateSize, appliedBytes: number) =>
-    sizes.push(`${objectCount} objects, ${bytes} bytes, ${appliedBytes > 0 ? 'hashed' : 'loaded'}`);
-  const heap = { isFull: vi.fn(() => false), onStateRead };
+  const onStateRead = ({ objectCount, bytes }: StateSize) => sizes.push(`${objectCount} objects, ${bytes} bytes`);
+  const heap = { judge: vi.fn((): HeapVerdict => 'free'), onStateRead };
   const { cluster, leader } = await calmCluster(3, { createMachine: () => type.create(), heap, skipsStateHash: true });
   const wait = (ms: number) => outcomeOf(cluster, pause(cluster, ms));
   await wait(500);
@@ -62,11 +61,23 @@ it('a node knows the size of the state that it has hashed, and of one that it ha
   const { cluster, leader, send, wait, sizes } = await start();
   await send('add [{"to":"ann"}]');
   await wait(3_000);
-  expect(sizes.at(-1)).toBe('3 objects, 80 bytes, hashed');
-  await outcomeOf(cluster, serverOf(leader).stop());
+  expect(sizes.at(-1)).toBe('3 objects, 80 bytes');
+  for (const node of cluster.nodes) await outcomeOf(cluster, serverOf(node).stop());
+  sizes.length = 0;
   cluster.start(leader);
-  await wait(1_000);
-  expect(sizes).toContain('3 objects, 80 bytes, loaded');
+  await runUntil(cluster, 1_000, () => leader.server?.isRunning === true);
+  expect(sizes).toEqual(['3 objects, 80 bytes']);
+});
+
+it('the leader reads its state again if the heap may be full, and refuses nothing on that suspicion', async () => {
+  const { server, cluster, sizes, heap } = await start();
+  heap.judge.mockImplementationOnce(() => {
+    sizes.length = 0;
+    queueMicrotask(() => sizes.push('proposed'));
+    return 'unknown';
+  });
+  expect(await outcomeOf(cluster, server.command(encodeUtf8('add [1]')))).toHaveProperty('index');
+  expect(sizes.slice(0, 2)).toEqual(['2 objects, 39 bytes', 'proposed']);
 });
 
 describe('with a full heap', () => {
@@ -75,7 +86,7 @@ describe('with a full heap', () => {
 
   async function startFull() {
     const context = await start();
-    context.heap.isFull.mockReturnValue(true);
+    context.heap.judge.mockReturnValue('full');
     return context;
   }
 
@@ -95,7 +106,7 @@ describe('with a full heap', () => {
   it('the rationing ends with it', async () => {
     const { send, heap } = await startFull();
     await send(LARGE_ADD);
-    heap.isFull.mockReturnValueOnce(false);
+    heap.judge.mockReturnValueOnce('free');
     expect([await send(LARGE_ADD), await send(LARGE_ADD), await send(LARGE_ADD)]).toEqual([2, 3, 'state-full']);
   });
 
