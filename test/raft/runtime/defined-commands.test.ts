@@ -17,6 +17,7 @@ async function start() {
     sweep: (state: State) => void state.ids.splice(state.ids.indexOf(-1), 1),
     refuse: vi.fn(() => expect.unreachable('refused')),
     preview: (state: State) => ({ ids: [...state.ids, 1] }),
+    spoil: (state: State) => state.ids.push(/x/),
   };
   const queries = { count: vi.fn((state: State) => state.ids.length) };
   const timers = { sweep: (state: State) => (state.ids.includes(-1) ? 0 : undefined) };
@@ -132,4 +133,15 @@ describe('with a full heap', () => {
     await wait(500);
     expect(await count()).toBe(0);
   });
+});
+
+it.for([
+  { size: 'small', count: 1, waitMs: 100 },
+  { size: 'large', count: 20_000, waitMs: 5_000 },
+])('an unsupported value in a $size state is reported within $waitMs ms', async ({ count, waitMs }) => {
+  const { leader, send, wait } = await start();
+  await send(`add ${JSON.stringify(Array(count).fill(0))}`);
+  await send('spoil');
+  await wait(waitMs);
+  expect(serverOf(leader).stats().unsavableState?.reason).toContain(`state.ids[${count}]`);
 });
