@@ -65,6 +65,10 @@ class NodeModel {
     this.confirmations = isInDoubt ? new Map() : null;
   }
 
+  protectsLeaderFrom(candidateId: NodeId): boolean {
+    return this.hasRecentLeader && candidateId !== this.leaderId;
+  }
+
   get hasRecentLeader(): boolean {
     return this.nowMs - this.leaderContactMs < ELECTION_TIMEOUT_MS_MIN;
   }
@@ -205,7 +209,10 @@ export class MessageRules {
         request.nextTerm > model.term,
         `Pre-vote (9.6): ${id} supports ${candidateId} for a term that it has reached`,
       );
-      check(!model.hasRecentLeader, `Pre-vote (9.6): ${id} supports ${candidateId} beside a live leader`);
+      check(
+        !model.protectsLeaderFrom(candidateId),
+        `Pre-vote (9.6): ${id} supports ${candidateId} beside a live leader`,
+      );
     }
   }
 
@@ -229,7 +236,8 @@ function checkTerm(
   const isDisruptive = received?.type === 'requestVote' && !received.isTransfer;
   // A leader ignores such a request only while it hears from a majority.
   if (isDisruptive && model.role === 'leader' && term === model.term) return;
-  const adopted = isDisruptive && model.hasRecentLeader ? model.term : Math.max(model.term, seenTerm);
+  const adopted =
+    isDisruptive && model.protectsLeaderFrom(received.candidateId) ? model.term : Math.max(model.term, seenTerm);
   const expected = adopted + roles.filter(({ role }) => role === 'candidate').length;
   check(term === expected, `Terms (§5.1, dissertation 4.2.3): ${id} is in term ${term} instead of ${expected}`);
   const staysInRole = term > model.term && model.role !== 'follower' && roles.length === 0;
