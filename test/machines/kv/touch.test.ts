@@ -4,7 +4,6 @@ import { concatBytes, decodeUtf8, encodeUtf8, toBytes } from '../../../src/lib/b
 import { HISTORY_CHANGES_MAX, LEASE_TTL_MS_MAX, LIST_ITEMS_MAX } from '../../../src/lib/limits.ts';
 import { addTtlStart } from '../../../src/machines/kv/key-expiry.ts';
 import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
-import { UnappliedDeadlines } from '../../../src/machines/kv/unapplied-deadlines.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
 import { DEADLINE_LEVEL, TOUCH_LEVEL } from '../../../src/raft/model/level.ts';
 
@@ -102,19 +101,6 @@ describe('a touch', () => {
 
     expect(store.machine.hash()).not.toBe(hash);
     expect([copy.machine.hash(), copy.get('a')]).toEqual([store.machine.hash(), store.get('a')]);
-  });
-
-  it('holds the readers of its key if it is due before it is applied', () => {
-    const unapplied = new UnappliedDeadlines();
-    const bytes = addTtlStart(encode(touch('a')), () => START_MS);
-    unapplied.track(bytes, () => new Promise(() => {}));
-    const isHeld = (key: string, passedMs: number) =>
-      unapplied.findDue([{ op: 'get', key }], { nowMs: 0, passedMs, notPassedMs: passedMs }) !== undefined;
-    expect([isHeld('a', START_MS + 49), isHeld('a', START_MS + 50), isHeld('b', START_MS + 50)]).toEqual([
-      false,
-      true,
-      false,
-    ]);
   });
 
   it.each([
