@@ -323,6 +323,13 @@ export const INDEPENDENT_FAULTS = {
       injector.blockLinksFor(SUCCESSION_MS, (from, to) => to === node && isRemoved(from));
     },
   },
+  'proxy-restart': {
+    description: 'and all others lose their connections, and refuse new ones for a moment',
+    inject: (injector, _, { random }) => {
+      injector.refuseConnectionsFor(1 + (random % 60), injector.cluster.nodes);
+      injector.cluster.closeConnections();
+    },
+  },
 } as const satisfies Readonly<Record<string, FaultDefinition>>;
 
 const FAULTS = { ...BASIC_FAULTS, ...UPGRADE_FAULTS, ...SCENARIO_FAULTS, ...INDEPENDENT_FAULTS };
