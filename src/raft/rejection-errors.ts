@@ -90,6 +90,16 @@ export function createChangeRejectionError(refusal: ChangeRefusal, leader?: Lead
         `The new voters ${refusal.behind.join(', ')} did not catch up in time, or do not answer. The voters are unchanged.`,
         { suggestions: [suggest('status', [], 'shows whether they are running')] },
       );
+    case 'proof-failed':
+      return new RaftError(
+        'unreachable',
+        `The new voters ${refusal.unproven.join(', ')} have not shown that they compute the leader's results. The voters are unchanged.`,
+        {
+          suggestions: [
+            'Read their output, and give them the code of the leader. To promote them anyway, add --force.',
+          ],
+        },
+      );
   }
 }
 

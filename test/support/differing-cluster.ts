@@ -12,7 +12,7 @@ export function defineTill(getPrice: () => number) {
   return defineMachine({
     name: 'till',
     version: 1,
-    state: () => ({ sales: 0, revenue: 0, rows: [] as string[] }),
+    state: () => ({ sales: 0, revenue: 0, rows: [] as string[], prices: [] as number[] }),
     commands: {
       sell(state) {
         state.sales++;
@@ -22,12 +22,14 @@ export function defineTill(getPrice: () => number) {
       sellSilently(state) {
         state.revenue += getPrice();
       },
+      record: (state) => [state.prices.push(getPrice()) - 1, state.prices.at(-1)],
       quote: () => getPrice(),
+      spoil: (state) => void Object.assign(state, { unsavable: () => {} }),
       fill(state, count: number) {
         for (let row = 0; row < count; row++) state.rows.push('x'.repeat(1_000));
       },
     },
-    queries: { revenue: (state) => state.revenue, sales: (state) => state.sales },
+    queries: { revenue: (state) => state.revenue, sales: (state) => state.sales, prices: (state) => state.prices },
   });
 }
 
@@ -77,6 +79,14 @@ export async function startTills(options: Partial<SimClusterOptions> = {}) {
     wait,
     start,
     lead,
+    /** Starts a change of the voters, and returns its promise. */
+    setVoters: (voters: readonly SimNode[], isForced = false) =>
+      serverOf(cluster.findLeader() ?? first).changeConfiguration({
+        voters: voters.map(({ id, address }) => ({ id, url: address })),
+        learners: [],
+        expectIndex: serverOf(cluster.findLeader() ?? first).status().configuration.index,
+        isForced,
+      }),
     send,
     read,
     getRepairs,

@@ -223,7 +223,7 @@ function formatMembers({ voters, learners }: Membership, view: ClusterView): str
 }
 
 export function renderChangeProgress(status: NodeStatus, view: ClusterView): readonly string[] {
-  const { index, phase, waitsFor } = status.configuration;
+  const { index, phase, waitsFor, unproven } = status.configuration;
   if (phase === 'stable') {
     // A joining node copies the log as a learner before it asks for its vote.
     const copying = status.members.filter(({ part, matchIndex }) => part === 'learner' && (matchIndex ?? 0) < index);
@@ -234,6 +234,8 @@ export function renderChangeProgress(status: NodeStatus, view: ClusterView): rea
   }
   const waitingLines = waitsFor.map((id) => {
     const matchIndex = status.members.find((member) => member.id === id)?.matchIndex ?? 0;
+    if (unproven?.includes(id))
+      return `  waiting for ${getNodeNameOrId(view, id)} to show that it computes the leader's results`;
     const isCatchingUp = phase === 'catching-up';
     return `  waiting for ${getNodeNameOrId(view, id)}${isCatchingUp ? `: ${matchIndex} of ${status.lastIndex} entries` : ''}`;
   });

@@ -2,7 +2,7 @@ import { areBytesEqual, concatBytes } from '../../lib/bytes.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { type Steps, toSingleStep } from '../../lib/steps.ts';
 import type { Machine, MachineSnapshot } from '../../raft/machine.ts';
-import { type MachineHost, type MachineService, NO_UPGRADES } from '../../raft/machine-service.ts';
+import type { MachineHost, MachineService } from '../../raft/machine-service.ts';
 import type { LogIndex } from '../../raft/model/brands.ts';
 import { WrongMachineError } from '../../raft/model/machine-name.ts';
 import { createHashCheck, type StateCheck, type StateCheckDeps } from '../../raft/state-check.ts';
@@ -109,7 +109,6 @@ export class StoreAdapter implements Machine {
     const store = this.#store;
     return {
       ...createKvService(store, host),
-      upgrades: NO_UPGRADES,
       mayFollowersAnswer: !this.#overrides('query'),
       supportsScopes: store.constructor === KvMachine,
       estimateResponseBytes: (command) => store[ESTIMATE_RESPONSE]?.(command),

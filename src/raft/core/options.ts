@@ -29,6 +29,8 @@ export interface CoreOptions {
   readonly appendsInFlightMax: number;
   /** Whether a peer with an empty log gets the newest snapshot, even if this node still has all entries. */
   readonly startsPeersFromSnapshot?: boolean;
+  /** Whether the target of a planned hand-over must first show the leader's results. */
+  readonly comparesResults?: boolean;
   /** Whether this node gives the other voters time to win an election first: see `deferCandidacy`. */
   readonly avoidsLeading?: boolean | undefined;
   /** The id of the first request. It differs on each start, so that responses to an earlier process are ignored. */

@@ -2,6 +2,7 @@
 
 import type { DeepReadonly } from '../../lib/deep-readonly.ts';
 import type { LogIndex, Term } from '../model/brands.ts';
+import type { Unproven } from './messages.ts';
 import type { DeliveryBaseline, FlowControl } from './safeguards/flow-control.ts';
 
 export interface PeerProgress {
@@ -46,6 +47,7 @@ export interface PeerProgress {
   lastLossMs: number;
   /** How many committed entries the peer has yet to apply. If elected, it could serve no reads until it has done so. */
   unapplied: number;
+  unproven: Unproven | undefined;
   /** The peer's free disk space for entries after `matchIndex`; infinite if it has plenty. */
   spareBytes: number;
   /** Set while the peer's files are lost: the first request id whose response can show that they are back. */

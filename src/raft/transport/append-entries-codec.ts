@@ -53,7 +53,8 @@ export function isPlainSuccess(response: Response | null): response is AppendEnt
     response.success &&
     response.unapplied === undefined &&
     response.spareBytes === undefined &&
-    response.hasLostFiles === undefined
+    response.hasLostFiles === undefined &&
+    response.unproven === undefined
   );
 }
 

@@ -45,8 +45,11 @@ export function messageOf(kind: string, from: NodeId, options: Map<string, strin
         lastLogTerm,
         isTransfer: false,
       };
-    case 'prevote':
-      return { type: 'preVote', nextTerm: ownTerm, candidateId: from, lastLogIndex, lastLogTerm };
+    case 'prevote': {
+      const handicap = (['replaying', 'unproven'] as const).find((each) => each === options.get('handicap'));
+      const candidate = { candidateId: from, lastLogIndex, lastLogTerm, ...(handicap && { handicap }) };
+      return { type: 'preVote', nextTerm: ownTerm, ...candidate };
+    }
     case 'snapshot':
       return {
         type: 'installSnapshot',

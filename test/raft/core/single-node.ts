@@ -15,6 +15,8 @@ export class SingleNode {
   readonly core: CoreState = restoredCore({ size: 3, entries: 0 });
   readonly outcomes: Outcome[] = [];
   readonly sent: OutgoingMessage[] = [];
+  /** What each tick reports about the node's state machine. */
+  host: Pick<Extract<Input, { type: 'tick' }>, 'isReplaying' | 'unproven'> = {};
   #nextProposalId = 1;
 
   constructor(options: Partial<Omit<CoreOptions, 'limits'>> = {}, limits: Partial<CoreOptions['limits']> = {}) {
@@ -70,7 +72,7 @@ export class SingleNode {
   /** Time passes, and the given peers accept everything. */
   pass(ms: number, livePeers: readonly string[] = []): void {
     for (let passedMs = 0; passedMs < ms; passedMs += TICK_MS) {
-      this.run({ type: 'tick', elapsedMs: TICK_MS });
+      this.run({ type: 'tick', elapsedMs: TICK_MS, ...this.host });
       for (const peer of livePeers) this.answer(peer);
     }
   }

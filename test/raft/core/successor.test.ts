@@ -5,10 +5,48 @@ import type { AppendEntriesResponse } from '../../../src/raft/core/messages.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { SingleNode } from './single-node.ts';
 
-describe('a node that avoids leading, and could win', () => {
+type Standing = 'fit' | 'avoiding' | 'replaying' | 'unproven';
+
+function createNode(standing: Standing, id = '1'): SingleNode {
+  const node = new SingleNode({ id: nodeId(id), avoidsLeading: standing === 'avoiding' });
+  node.host = { isReplaying: standing === 'replaying', unproven: standing === 'unproven' ? 'awaited' : undefined };
+  return node;
+}
+
+describe("after the leader's exit, of two nodes with equal logs", () => {
+  const RANKS = { fit: 0, avoiding: 1, replaying: 1, unproven: 2 } as const;
+  const standings = Object.keys(RANKS) as Standing[];
+
+  function grants(id: string, own: Standing, candidate: string, theirs: Standing, last = '1/1'): boolean {
+    const node = createNode(own, id);
+    node.receive('3', 'append term=1 entries=1/1:a');
+    node.pass(50);
+    node.run({ type: 'peerPreference', peer: nodeId(candidate), avoidsLeading: theirs === 'avoiding' });
+    node.run({ type: 'peerExited', peer: nodeId('3') });
+    node.receive(candidate, `prevote term=2 last=${last} handicap=${theirs}`);
+    return node.sent.some(({ message }) => message.type === 'preVoteResponse' && message.voteGranted);
+  }
+
+  it.each(standings.flatMap((first) => standings.map((second) => [first, second] as const)))(
+    'exactly one gives way, if node 1 is %s and node 2 is %s',
+    (first, second) => {
+      const isFirstBetter = RANKS[first] <= RANKS[second];
+      expect([grants('1', first, '2', second), grants('2', second, '1', first)]).toEqual([
+        !isFirstBetter,
+        isFirstBetter,
+      ]);
+    },
+  );
+
+  it('a longer log still comes first, because no other node can win', () => {
+    expect(grants('1', 'fit', '2', 'unproven', '2/1')).toBe(true);
+  });
+});
+
+describe.each(['avoiding', 'unproven'] as const)('a node that is %s, and could win', (standing) => {
   /** The node has entry 1, and has just won a pre-vote. */
   function createWaitingNode(): SingleNode {
-    const node = new SingleNode({ avoidsLeading: true });
+    const node = createNode(standing);
     node.receive('2', 'append term=1 entries=1/1:a');
     while (node.core.role === 'follower') node.pass(50);
     node.grantVotes();
@@ -33,6 +71,7 @@ describe('a node that avoids leading, and could win', () => {
 
   it.each([
     ['a voter that cannot get its vote', '3', '0/0', true],
+    ['an unproven voter that cannot get its vote', '3', '0/0 handicap=unproven', false],
     ['a voter that can win', '3', '1/1', false],
     ['a node that is not a voter', '4', '0/0', false],
   ])('after a pre-vote of %s (%s, last %s), stops waiting: %s', (_, peer, last, stopsWaiting) => {
@@ -57,7 +96,7 @@ describe('a leader that may choose its successor', () => {
     expect(chooseSuccessor(node)).toBe(successor);
   });
 
-  it.each<Partial<AppendEntriesResponse>>([{ spareBytes: 1 }, { unapplied: 1_000 }])(
+  it.each<Partial<AppendEntriesResponse>>([{ spareBytes: 1 }, { unapplied: 1_000 }, { unproven: 'lapsed' }])(
     'passes over a follower that could not serve clients: %o',
     (report) => {
       const node = new SingleNode().lead();

@@ -16,7 +16,9 @@ function afterMismatch(kind: 'foreign' | 'outnumbered' | 'twin', entries: number
   const requests = new PeerRequests({
     core,
     logger,
-    stateHashes: { compare: unused },
+    check: { compare: unused },
+    proof: { isRepairing: false, judge: unused, onHello: unused, describeResults: unused, showResults: unused },
+    clock: systemClock,
     clusterLevel: { onHello: unused },
     quorumClock: { record: unused },
     snapshotTransfer: new SnapshotTransfer({

@@ -18,6 +18,7 @@ const TYPES: readonly RequestType[] = ['requestVote', 'preVote', 'appendEntries'
 const anId = fc.bigInt({ min: 1n, max: 2n ** 64n - 1n }).map((id) => nodeId(String(id)));
 const aTerm = fc.integer({ min: 0, max: Number.MAX_SAFE_INTEGER }).map(term);
 const anIndex = fc.integer({ min: 0, max: INDEX_MAX }).map(logIndex);
+const aHash = fc.integer({ min: 0, max: 2 ** 32 - 1 });
 const vote = { candidateId: anId, lastLogIndex: anIndex, lastLogTerm: aTerm };
 
 const anAppendEntries: fc.Arbitrary<AppendEntries> = fc
@@ -52,10 +53,25 @@ const aRequest: fc.Arbitrary<Request> = fc.oneof(
     isTransfer: fc.boolean(),
   }),
   fc.record(
-    { type: fc.constant('timeoutNow' as const), term: aTerm, leaderId: anId, isStandIn: fc.constant(true as const) },
+    {
+      type: fc.constant('timeoutNow' as const),
+      term: aTerm,
+      leaderId: anId,
+      isStandIn: fc.constant(true as const),
+      results: fc.record(
+        { through: anIndex, responses: fc.tuple(anIndex, aHash), stateHash: aHash },
+        { requiredKeys: ['through'] },
+      ),
+    },
     { requiredKeys: ['type', 'term', 'leaderId'] },
   ),
   fc.record({ type: fc.constant('preVote' as const), nextTerm: aTerm, ...vote }),
+  fc.record({
+    type: fc.constant('preVote' as const),
+    nextTerm: aTerm,
+    ...vote,
+    handicap: fc.constantFrom('replaying' as const, 'unproven' as const),
+  }),
   anAppendEntries,
 );
 
@@ -100,6 +116,15 @@ describe('a request on the wire', () => {
     const text = '{"term":1,"leader_id":7,"prev_log_index":0,"prev_log_term":0,"entries":null,"commit_index":0}';
     expect(decodeRequest('appendEntries', encodeUtf8(text))).toMatchObject({ entries: [] });
   });
+});
+
+it.each<[RequestType, Response]>([
+  ['preVote', { type: 'preVoteResponse', term: term(1), voteGranted: true, isUnproven: true }],
+  ['timeoutNow', { type: 'timeoutNowResponse', term: term(1), isProving: true }],
+  ['appendEntries', { type: 'appendEntriesResponse', term: term(1), success: true, unproven: 'awaited' }],
+  ['appendEntries', { type: 'appendEntriesResponse', term: term(1), success: true, unproven: 'lapsed' }],
+])('an unproven node says so in its response to %s', (type, response) => {
+  expect(decodeResponse(type, encodeResponse(response))).toEqual(response);
 });
 
 describe('a vote request that is refused', () => {

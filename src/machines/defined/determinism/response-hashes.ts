@@ -2,7 +2,7 @@ import { crc32 } from 'node:zlib';
 import { decodeUtf8 } from '../../../lib/bytes.ts';
 import { hashBytes, hashInteger, hashText, INITIAL_HASH } from '../../../lib/hash.ts';
 import { tryParseJson } from '../../../lib/json.ts';
-import type { LogIndex } from '../../../raft/model/brands.ts';
+import { type LogIndex, logIndex } from '../../../raft/model/brands.ts';
 
 /** Several seconds of entries at the highest throughput: a peer's hashes arrive within two. */
 const RETAINED_ENTRIES = 2 ** 18;
@@ -26,6 +26,11 @@ export class ResponseHashes {
   constructor(startIndex: LogIndex) {
     this.#startIndex = startIndex;
     this.#lastIndex = startIndex;
+  }
+
+  /** `find` answers for ranges that begin here or later. Half of what it retains is left for a peer's delay. */
+  get oldestIndex(): LogIndex {
+    return logIndex(Math.max(this.#startIndex, this.#lastIndex - RETAINED_ENTRIES / 2));
   }
 
   restartAfter(index: LogIndex): void {

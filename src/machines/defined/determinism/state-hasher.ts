@@ -37,6 +37,8 @@ export class StateHasher {
   #periodHashAtMs: number;
   #idleHashAtMs: number;
   #cheapHashDueMs = Number.NEGATIVE_INFINITY;
+  #triedIndex = 0;
+  #runningCount = 0;
   #unsavable: UnsavableState | undefined;
 
   constructor(deps: StateHasherDeps, onHashed: (entry: EntryPosition, hash: number | undefined) => void) {
@@ -63,6 +65,7 @@ export class StateHasher {
   /** A repair can change the state without a new index. */
   onStateReplaced(): void {
     this.#hashedIndex = 0;
+    this.#triedIndex = 0;
   }
 
   onIdle(entry: EntryPosition, reader: StateReader): void {
@@ -73,18 +76,37 @@ export class StateHasher {
   }
 
   /** Hashes the state at once, if that takes a single step and the budget allows it. */
-  hashIfCheap({ index }: EntryPosition, onHashed: (hash: number) => void): void {
-    const { clock, commandSet } = this.#deps;
+  hashIfCheap(entry: EntryPosition, onHashed: (hash: number) => void): void {
+    const { clock } = this.#deps;
     const startedAtMs = clock.nowMs();
-    if (startedAtMs < this.#cheapHashDueMs || this.#periodMs > PERIOD_MS_MIN || commandSet.enabled.size === 0) return;
+    if (startedAtMs < this.#cheapHashDueMs) return;
+    this.#hashIfSmall(entry, onHashed);
+    const pauseMs = (clock.nowMs() - startedAtMs) / CHEAP_TIME_SHARE;
+    this.#cheapHashDueMs = Math.max(this.#cheapHashDueMs, startedAtMs - CHEAP_SAVING_MS_MAX) + pauseMs;
+  }
+
+  /** Hashes a small state at once, and a large one only `atAnySize`. Returns false while it has yet to finish that. */
+  hashOnDemand(entry: EntryPosition, reader: StateReader, atAnySize: boolean): boolean {
+    if (entry.index !== this.#triedIndex && entry.index !== this.#hashedIndex) {
+      this.#triedIndex = entry.index;
+      this.#hashIfSmall(entry, (hash) => {
+        this.#hashedIndex = entry.index;
+        this.#onHashed(entry, hash);
+      });
+    }
+    if (atAnySize) void this.#hash(entry, reader);
+    return !atAnySize || this.#runningCount === 0;
+  }
+
+  #hashIfSmall({ index }: EntryPosition, onHashed: (hash: number) => void): void {
+    const { commandSet } = this.#deps;
+    if (this.#periodMs > PERIOD_MS_MIN || commandSet.enabled.size === 0) return;
     try {
       const step = commandSet.hashValues().next();
       if (step.done === true) onHashed(step.value);
     } catch (error) {
       this.#reportUnsavable(index, error);
     }
-    const pauseMs = (clock.nowMs() - startedAtMs) / CHEAP_TIME_SHARE;
-    this.#cheapHashDueMs = Math.max(this.#cheapHashDueMs, startedAtMs - CHEAP_SAVING_MS_MAX) + pauseMs;
   }
 
   /** Lets nothing else run meanwhile, so that no read sees a state before it has been compared. */
@@ -107,6 +129,7 @@ export class StateHasher {
     this.#hashedIndex = index;
     let cost = 0;
     let hash: number | undefined;
+    this.#runningCount++;
     try {
       hash = await reader.readInSteps(this.#deps.commandSet.hashValues(), (costSoFar) => {
         cost = costSoFar;
@@ -116,6 +139,8 @@ export class StateHasher {
     } catch (error) {
       if (toRaftError(error).code === 'stopping') return;
       this.#reportUnsavable(index, error);
+    } finally {
+      this.#runningCount--;
     }
     this.#periodMs = computePeriodMs(cost);
     this.#onHashed(entry, hash);

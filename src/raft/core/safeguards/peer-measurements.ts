@@ -26,6 +26,7 @@ export function measurePeer(
   // A rejection has no report of the host, so the last one still holds.
   if (!response.success) return;
   progress.unapplied = response.unapplied ?? 0;
+  progress.unproven = response.unproven;
   progress.spareBytes = response.spareBytes ?? Number.POSITIVE_INFINITY;
 }
 

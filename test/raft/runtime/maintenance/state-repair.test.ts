@@ -284,8 +284,13 @@ describe("a node that is loading the leader's state", () => {
   });
 
   it('serves that state if it becomes the leader meanwhile', async () => {
-    const { cluster, third, lead, isLoading } = await startUntilLoading();
-    await lead(third);
+    const { cluster, first, second, third, send, isLoading } = await startUntilLoading();
+    // The only other candidate lacks an entry.
+    cluster.isLinkBlocked = (from, to) => from === first && to === second;
+    await send('quote');
+    cluster.isLinkBlocked = () => false;
+    cluster.kill(first);
+    expect(await nextLeader(cluster)).toBe(third);
     expect(isLoading()).toBe(true);
     const result = serverOf(third).command(encodeUtf8('sell'));
     expect(
@@ -356,7 +361,7 @@ describe('repairs', () => {
   it('end when their node is elected, so that it serves at once', async () => {
     const tills = await startTills();
     const { cluster, third } = tills;
-    const times = slowDownloads(tills, 1_000);
+    const times = slowDownloads(tills, 10_000);
     const reload = vi.spyOn(Applier.prototype, 'reload');
     await tills.differOnce([third]);
     await runUntil(cluster, 10_000, () => times.length > 0);
@@ -386,29 +391,5 @@ describe('a change of leader', () => {
     expect((await nextLeader(tills.cluster)).id).toBe(id);
     await tills.waitForRepairs(tills[name]);
     expect(await tills.read(tills[name])).toBe(10);
-  });
-
-  it('to a node that differed before spreads its state only to a node that is restarted', async () => {
-    const tills = await startWithUnrepaired('third');
-    const { cluster, first, second, third } = tills;
-    await tills.lead(third);
-    await tills.wait(20_000);
-    expect(await tills.readAll()).toEqual([10, 10, 11]);
-    for (const node of [first, second])
-      expect(tills.getRepairs(node).obstacle).toContain('before it became the leader');
-
-    await outcomeOf(cluster, serverOf(second).stop());
-    await tills.start(second);
-    await tills.waitForRepairs(second);
-    expect(await tills.readAll()).toEqual([10, 11, 11]);
-  });
-
-  it('to a node that differed before spreads its state once it has acknowledged a write', async () => {
-    const tills = await startWithUnrepaired('third');
-    await tills.lead(tills.third);
-    await tills.send('sell');
-    await tills.wait(20_000);
-    tills.cluster.kill(tills.third);
-    expect(await tills.read(await nextLeader(tills.cluster))).toBe(21);
   });
 });
