@@ -6,6 +6,7 @@ import { assert, expect, it } from 'vitest';
 import { NodeProbe } from '../../src/client/node-probe.ts';
 import { CertificateAuthority } from '../../src/net/tls/authority.ts';
 import { Credentials } from '../../src/net/tls/credentials.ts';
+import { VERSION } from '../../src/node/version.ts';
 import { mergeNodeEvents } from '../../src/operate/health/cluster-events.ts';
 import { buildObservation } from '../../src/operate/health/observation.ts';
 import { findProblems, threeNodes } from '../operate/health/reports.ts';
@@ -63,8 +64,8 @@ it('the code of a rejection is taken from another node, unless it is unknown', a
 it('the report of a release with fewer statistics still shows that it is too old', async () => {
   const [oldResult, ...others] = threeNodes({
     1: { status: { version: '0.6.0' } },
-    2: { status: { version: '0.15.0' } },
-    3: { status: { version: '0.15.0' } },
+    2: { status: { version: VERSION } },
+    3: { status: { version: VERSION } },
   });
   assert(oldResult?.response.type === 'report');
   const { report } = oldResult.response;
