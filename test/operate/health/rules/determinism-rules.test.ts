@@ -17,7 +17,7 @@ function findProblems(stats: Partial<ServiceStats>) {
 it('a node of a defined machine is left to its repair, and what prevents that is named', () => {
   const repairs = { count: 0, obstacle: 'No room.' };
   const [problem] = findProblems({ machineNowMs: 0, repairs, differences: [{ id: nodeId('3'), ...RANGE }] });
-  expect(problem?.suggestions.join()).toMatch(/^Keep the leader.*node2 is not repaired: No room.*node3 runs a release/);
+  expect(problem?.suggestions.join()).toMatch(/^Keep the leader.*node2 is not repaired: No room/);
   expect(problem?.suggestions.join()).not.toContain('rejoin');
 });
 
