@@ -54,6 +54,22 @@ describe('a new voter that gets one entry in each election timeout', () => {
   });
 });
 
+it('an unproven learner has two minutes from the end of its replay, however long that takes', () => {
+  const node = new SingleNode().lead();
+  for (let i = 0; i < 5; i++) node.propose();
+  const getOutcome = change(node, createRequest('1234'));
+  const report = (unapplied: number, seconds: number) => {
+    for (let ms = 0; ms < seconds * 1_000; ms += 100) {
+      node.pass(100, VOTERS);
+      node.answer('4', { unapplied, unproven: 'awaited' });
+    }
+  };
+  for (const unapplied of [4, 2, 0]) report(unapplied, 110);
+  expect(getOutcome()).toBeUndefined();
+  report(0, 15);
+  expect(getOutcome()).toMatchObject({ reason: 'proof-failed', unproven: ['4'] });
+});
+
 it('a learner that has the whole log but no longer answers is not promoted', () => {
   const node = new SingleNode().lead();
   change(node, createRequest('123', {}, '4'));
