@@ -55,7 +55,9 @@ export const membershipChangeFlags = {
     description: 'Make the change only if the current configuration has this log index.',
     helpValue: 'INDEX',
   }),
-  force: Flags.boolean({ description: 'Make the change even if it leaves too few live voters to form a quorum.' }),
+  force: Flags.boolean({
+    description: "Make the change even if it leaves too few live voters, or a new one lacks the leader's results.",
+  }),
   'dry-run': Flags.boolean({ description: 'Check whether the leader would accept the change.' }),
   timeout: secondsFlag({
     description: `Wait at most this many seconds. Default: ${MEMBERSHIP_CHANGE_TIMEOUT_MS / 1000}.`,

@@ -12,7 +12,8 @@ export class LeaderTransfer extends BaseCommand {
   static override description =
     prose`Requests wait during the transfer; none are lost. If the target does not take over within an election timeout,
 the leader does not change and the exit code is 69. A named target first gets up to --timeout to apply its log, while
-requests go on. Ctrl-C ends that wait within about a second.`;
+requests go on. Ctrl-C ends that wait within about a second. A target whose results differ from the leader's gets up to four
+more seconds to take the leader's state, and then takes over even without it.`;
 
   static override examples = ['<%= config.bin %> <%= command.id %>', '<%= config.bin %> <%= command.id %> node3'];
 

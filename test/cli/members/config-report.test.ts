@@ -144,10 +144,18 @@ describe('the progress of a change', () => {
     const configuration = { index: 2, phase: 'catching-up', waitsFor: ['4', '5'] } as const;
 
     expect(renderChangeProgress(statusOf('1', { lastIndex: 1000, members, configuration }), view)).toEqual([
-      'catching-up: New voters are catching up with the log.',
+      'catching-up: New voters are catching up with the leader.',
       '  waiting for 4: 250 of 1000 entries',
       '  waiting for 5: 0 of 1000 entries',
     ]);
+  });
+
+  it('says which new voter has yet to show its results, as config get does', () => {
+    const configuration = { index: 2, phase: 'catching-up', waitsFor: ['4'], unproven: ['4'] } as const;
+    const status = statusOf('1', { members: [member('1'), member('4', { part: 'learner' })], configuration });
+
+    expect(renderChangeProgress(status, view)[1]).toContain("4 to show that it computes the leader's results");
+    expect(String(renderConfigReport(buildConfigReport(view, status), view))).toContain('4 has yet to show');
   });
 
   it('names the nodes that a phase waits for', () => {

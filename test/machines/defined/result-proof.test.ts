@@ -87,6 +87,7 @@ describe('a planned hand-over', () => {
       const successor = handOver(tills).then(() => nextLeader(tills.cluster, tills.first));
       expect(await measureMs(tills, () => successor)).toBeLessThan(1_000);
       expect(await tills.read(await successor)).toBe(10);
+      expect(tills.lines.join()).not.toContain('may contradict');
     });
 
     it('proceeds after four seconds if its target cannot be repaired', async () => {
@@ -95,6 +96,7 @@ describe('a planned hand-over', () => {
       await tills.differOnce([tills.second, tills.third]);
       const ms = await measureMs(tills, () => handOver(tills).then(() => nextLeader(tills.cluster, tills.first)));
       expect(ms - PROOF_MS_MAX).toSatisfy((overMs) => overMs >= 0 && overMs < 500);
+      expect(tills.lines.filter((line) => line.includes('may contradict'))).toHaveLength(1);
     });
 
     it('takes a few round trips between equal nodes', async () => {
