@@ -33,6 +33,8 @@ export function defineTill(getPrice: () => number) {
   });
 }
 
+const toAddress = ({ id, address }: SimNode) => ({ id, url: address });
+
 /** Starts a simulated cluster that node 1 leads. A sale costs 10, except on the nodes in `prices`. */
 export async function startTills(options: Partial<SimClusterOptions> = {}) {
   const prices = new Map<SimNode, number>();
@@ -80,10 +82,10 @@ export async function startTills(options: Partial<SimClusterOptions> = {}) {
     start,
     lead,
     /** Starts a change of the voters, and returns its promise. */
-    setVoters: (voters: readonly SimNode[], isForced = false) =>
+    setVoters: (voters: readonly SimNode[], isForced = false, learners: readonly SimNode[] = []) =>
       serverOf(cluster.findLeader() ?? first).changeConfiguration({
-        voters: voters.map(({ id, address }) => ({ id, url: address })),
-        learners: [],
+        voters: voters.map(toAddress),
+        learners: learners.map(toAddress),
         expectIndex: serverOf(cluster.findLeader() ?? first).status().configuration.index,
         isForced,
       }),

@@ -193,7 +193,7 @@ export class PeerGate {
     if (admission.type === 'admitted' && member !== undefined && !hasOtherIncarnation(hello, context) && isIdentified) {
       this.#rememberPeer(hello);
       this.#hooks.getHandlers()?.progressed(hello);
-    }
+    } else if (admission.type === 'admitted' && isFromLeader) this.#hooks.getHandlers()?.metLeader?.(hello);
     return admission;
   }
 

@@ -4,6 +4,7 @@ import { afterEach, describe, expect, it, vi } from 'vitest';
 import { encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { DefinedMachine } from '../../../src/machines/defined/defined-machine.ts';
 import { PROOF_MS_MAX } from '../../../src/raft/core/extensions/transfer.ts';
+import { Applier } from '../../../src/raft/runtime/applier.ts';
 import { SnapshotFiles } from '../../../src/raft/storage/snapshots.ts';
 import type { SimNode } from '../../../src/testing/sim/node.ts';
 import { startTills } from '../../support/differing-cluster.ts';
@@ -119,6 +120,18 @@ describe('a planned hand-over', () => {
     expect(await tills.read(tills.third)).toBe(10);
   });
 
+  it('does not make a restarted target hash a large state', async () => {
+    const tills = await startTills();
+    await tills.send('fill 20000');
+    await tills.wait(10_000);
+    await outcomeOf(tills.cluster, serverOf(tills.second).stop());
+    await tills.start(tills.second);
+    await tills.wait(500);
+    const read = vi.spyOn(Applier.prototype, 'readInSteps');
+    await tills.lead(tills.second);
+    expect(read).not.toHaveBeenCalled();
+  });
+
   it('holds writes no longer than before if its target has died', async () => {
     const tills = await startTills();
     const { cluster, first, third } = tills;
@@ -157,8 +170,35 @@ describe('a new member', () => {
     expect(tills.getRepairs(tills.third).count).toBe(0);
   });
 
-  it.each(['sell', 'sellSilently'])("whose %s differs takes the leader's state before its vote", async (command) => {
-    const tills = await startPair(command);
+  it('makes no other node hash a large state', async () => {
+    const tills = await startPair('fill 20000');
+    await tills.wait(10_000);
+    const read = vi.spyOn(Applier.prototype, 'readInSteps');
+    await outcomeOf(tills.cluster, tills.setVoters(tills.cluster.nodes));
+    expect(read).toHaveBeenCalledOnce();
+  });
+
+  it.each([0, 20_000])('is promoted at once by the next leader, with %d rows', async (rows) => {
+    const tills = await startPair(`fill ${rows}`);
+    const { cluster, first, second, third } = tills;
+    await tills.wait(10_000);
+    await outcomeOf(cluster, tills.setVoters([first, second], false, [third]));
+    await tills.lead(second);
+    await tills.wait(100);
+    keepSelling(tills, second);
+    expect(await measureMs(tills, () => outcomeOf(cluster, tills.setVoters(cluster.nodes)))).toBeLessThan(500);
+    expect(listVoters(tills)).toHaveLength(3);
+  });
+
+  it.each([
+    ['sell', 0],
+    ['sellSilently', 0],
+    ['sellSilently', 20_000],
+  ])("whose %s differs takes the leader's state before its vote, with %d rows", async (command, rows) => {
+    const tills = await startPair();
+    await tills.wait(3_000);
+    await tills.send(command);
+    if (rows > 0) await tills.send(`fill ${rows}`).then(() => tills.wait(10_000));
     tills.prices.set(tills.third, 11);
     expect(await outcomeOf(tills.cluster, tills.setVoters(tills.cluster.nodes))).toHaveProperty('index');
     expect(await tills.read(tills.third)).toBe(10);

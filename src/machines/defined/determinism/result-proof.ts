@@ -1,9 +1,11 @@
 // A node is no successor until it has shown its leader's results. See docs/internals/decisions/0038-repairs.md.
 
 import { getLatestConfiguration } from '../../../raft/core/extensions/configuration-log.ts';
+import { isSelfMember } from '../../../raft/core/extensions/own-membership.ts';
 import type { LeaderResults, Unproven } from '../../../raft/core/messages.ts';
 import type { MachineHost, Proof } from '../../../raft/machine-service.ts';
 import type { LogIndex, NodeId } from '../../../raft/model/brands.ts';
+import type { Hello } from '../../../raft/ports.ts';
 import type { DeterminismCheck } from './determinism-check.ts';
 import type { StateRepair } from './state-repair.ts';
 
@@ -11,16 +13,19 @@ export class ResultProof implements Proof {
   readonly #check: DeterminismCheck;
   readonly #repair: StateRepair;
   readonly #host: MachineHost;
+  readonly #lastHashedIndexes = new Map<NodeId, LogIndex | undefined>();
   /** While this node is unproven, the first index at which an equal hash ends that. */
   #provenFrom: number | undefined;
   #restoreCount = 0;
+  /** The entry at which this node has hashed its state because the leader had. */
+  #sharedIndex: LogIndex | undefined;
 
   constructor(check: DeterminismCheck, repair: StateRepair, host: MachineHost) {
     this.#check = check;
     this.#repair = repair;
     this.#host = host;
     this.#provenFrom = check.startsUnproven ? host.core.commitIndex : undefined;
-    check.isHashDue = (index) => this.#addsLearner(index);
+    check.findDueHash = (index) => this.#findDueHash(index);
   }
 
   get isRepairing(): boolean {
@@ -34,16 +39,16 @@ export class ResultProof implements Proof {
     if (core.role === 'leader' || check.restoreCount > this.#restoreCount) this.#provenFrom = undefined;
     this.#restoreCount = check.restoreCount;
     if (leaderId !== null && check.differsFrom(leaderId)) this.#provenFrom = getLastApplied();
-    else if (leaderId !== null && this.#provenFrom !== undefined) {
-      // A new member may pass an old hash of the leader while it replays the log.
-      const from = Math.max(this.#provenFrom, getLatestConfiguration(core).index);
-      if (!check.canHashState || check.hasMatchedFrom(leaderId, from)) this.#provenFrom = undefined;
-    }
+    else if (leaderId !== null && this.#provenFrom !== undefined && this.#hasMatched(leaderId, this.#provenFrom))
+      this.#provenFrom = undefined;
     if (this.#provenFrom === undefined) return undefined;
     return check.restoreCount === 0 && check.canHashState ? 'awaited' : 'lapsed';
   }
 
-  onHello: Proof['onHello'] = (hello) => this.#repair.onHello(hello);
+  onHello(hello: Hello): void {
+    this.#repair.onHello(hello);
+    this.#lastHashedIndexes.set(hello.id, hello.valueHashes?.at(-1)?.[0]);
+  }
 
   describeResults(target: NodeId, through: LogIndex): LeaderResults {
     const { core, getLastApplied, getLastAppliedTerm } = this.#host;
@@ -58,19 +63,35 @@ export class ResultProof implements Proof {
     const { getLastApplied, getLastAppliedTerm } = this.#host;
     if (this.isRepairing) return false;
     const position = { index: getLastApplied(), term: getLastAppliedTerm() };
-    if (position.index === results.through && this.#check.hasResults(leaderId, results, position, this.#host))
-      return true;
+    const isStateInDoubt = this.judge() === 'awaited';
+    const isReady = position.index === results.through;
+    if (isReady && this.#check.hasResults(leaderId, results, position, this.#host, isStateInDoubt)) return true;
     this.#repair.hurry();
     return false;
   }
 
+  /** A new member matches old hashes while it replays the log, so the verdict waits for the entry that adds it. */
+  #hasMatched(leaderId: NodeId, provenFrom: number): boolean {
+    const [check, { core, getLastApplied }] = [this.#check, this.#host];
+    if (!check.canHashState) return true;
+    const { index } = getLatestConfiguration(core);
+    if (!isSelfMember(core, core.configuration) || getLastApplied() < index) return false;
+    const from = check.hasHashAt(index) ? index : (this.#sharedIndex ?? index);
+    return check.hasMatchedFrom(leaderId, Math.max(provenFrom, from));
+  }
+
   /**
-   * The next periodic hash of a large state may be minutes away, so a learner and its leader hash at the entry that
-   * adds it. A leader that has a snapshot sends that instead.
+   * A learner must not wait for the next periodic hash. All nodes hash a small state at the entry that adds it. Hashing
+   * a large one would stop the leader's writes, so the learner repeats the leader's latest hash instead.
    */
-  #addsLearner(index: LogIndex): boolean {
+  #findDueHash(index: LogIndex): ReturnType<DeterminismCheck['findDueHash']> {
     const { core } = this.#host;
-    if (core.configuration.learners.length === 0 || getLatestConfiguration(core).index !== index) return false;
-    return core.role === 'leader' ? core.snapshot === null : this.#provenFrom !== undefined;
+    const isAwaited = this.#provenFrom !== undefined && index >= this.#provenFrom;
+    if (isAwaited && core.leaderId !== null && index === this.#lastHashedIndexes.get(core.leaderId)) {
+      this.#sharedIndex = index;
+      return 'at-any-size';
+    }
+    const addsLearner = core.configuration.learners.length > 0 && getLatestConfiguration(core).index === index;
+    return addsLearner ? 'if-small' : undefined;
   }
 }
