@@ -108,6 +108,17 @@ describe('a planned hand-over', () => {
     });
   });
 
+  it('does not wait for the pause between repairs', async () => {
+    const tills = await startTills();
+    for (const count of [1, 2, 3, 4]) {
+      await tills.differOnce([tills.third]);
+      await tills.waitForRepairs(tills.third, count);
+    }
+    await tills.differOnce([tills.third]);
+    expect(await measureMs(tills, () => tills.lead(tills.third))).toBeLessThan(500);
+    expect(await tills.read(tills.third)).toBe(50);
+  });
+
   it('compares the responses of a large state, and does not hash that', async () => {
     const tills = await startTills();
     await tills.send('fill 20000');
@@ -150,10 +161,10 @@ describe('a new member', () => {
     return tills;
   }
 
-  function keepSelling({ cluster }: Tills, node: SimNode): void {
+  function keepSelling({ cluster }: Tills, node: SimNode, pauseMs = 5): void {
     const sell = async (): Promise<void> => {
       await serverOf(node).command(encodeUtf8('sell'));
-      await pause(cluster, 5);
+      await pause(cluster, pauseMs);
       void sell();
     };
     void sell();
@@ -207,9 +218,14 @@ describe('a new member', () => {
   it('is promoted after a repair, although it differs again under steady writes', async () => {
     const tills = await startPair('sell');
     tills.prices.set(tills.third, 11);
-    keepSelling(tills, tills.first);
-    expect(await outcomeOf(tills.cluster, tills.setVoters(tills.cluster.nodes))).toHaveProperty('index');
-    expect(tills.getRepairs(tills.third).count).toBe(1);
+    const { cluster, first, second, third } = tills;
+    keepSelling(tills, first, 100);
+    await outcomeOf(cluster, tills.setVoters([first, second], false, [third]));
+    // The next repair is then eight seconds away.
+    await tills.waitForRepairs(third, 4);
+    await tills.wait(3_000);
+    expect(await measureMs(tills, () => outcomeOf(cluster, tills.setVoters(cluster.nodes)))).toBeLessThan(500);
+    expect(listVoters(tills)).toHaveLength(3);
   });
 
   it('that cannot be repaired gets no vote, and the change says why until it fails', async () => {

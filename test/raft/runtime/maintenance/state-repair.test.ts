@@ -348,6 +348,14 @@ describe('repairs', () => {
     expect(await repairAgain()).toBeLessThan(5);
   });
 
+  it('back off while they fail', async () => {
+    const tills = await startTills();
+    const keep = vi.spyOn(SnapshotFiles.prototype, 'keepState').mockRejectedValue(new Error('No room.'));
+    await tills.differOnce([tills.third]);
+    await tills.wait(30_000);
+    expect(keep.mock.calls.length).toSatisfy((count) => count > 2 && count < 7);
+  });
+
   it('pause for twenty downloads', async () => {
     const tills = await startTills();
     const times = slowDownloads(tills, 1_000);
