@@ -28,7 +28,7 @@ export interface ExportedItem {
   readonly key: string;
   readonly fields: JsonObject;
   readonly format: Format;
-  /** Whether only its place, on a line or in an array, suggests the format. */
+  /** Whether it counts as text only because nothing shows another format. */
   readonly isGuessed: boolean;
   readonly isFromState: boolean;
 }
@@ -56,6 +56,7 @@ export function* listItems(
       state = { expected: parseStateHeader(record, warnings), found: 0 };
       continue;
     }
+    if (isRecord(record) && isChange(record)) throw createChangeListError(position + 1);
     const item = parseItem(isRecord(record) ? record : {}, implied, options);
     position++;
     if (item === undefined) throw createNotAnItemError(record, position);
@@ -75,7 +76,7 @@ export function* listItems(
 /** Yields each record with the format that its place implies. Consul reads `null` as an empty array. */
 function* listRecords(documents: Iterable<unknown>, { isForced }: ReadOptions): Generator<readonly [unknown, Format]> {
   for (const document of documents) {
-    if (Array.isArray(document)) for (const item of document) yield [item, 'consul'];
+    if (Array.isArray(document)) for (const item of document) yield [item, 'raft'];
     else if (isRecord(document) && !('key' in document) && ('header' in document || 'kvs' in document))
       for (const item of listEtcdItems(document, isForced)) yield [item, 'etcd'];
     else if (document !== null) yield [document, 'raft'];
@@ -135,6 +136,19 @@ function detectFormat(item: JsonObject): Format | undefined {
   if ('mod_revision' in item) return 'etcd';
   if ('flags' in item || ('Flags' in item && 'Key' in item)) return 'consul';
   return 'index' in item ? 'raft' : undefined;
+}
+
+/** No export of a state has these fields. */
+function isChange(record: JsonObject): boolean {
+  return 'op' in record || 'term' in record || 'Events' in record || record.type === 'put' || record.type === 'delete';
+}
+
+/** Importing the changes would miss their transactions, expiries and deadlines. */
+function createChangeListError(position: number): RaftError {
+  return createImportError(
+    `Item ${position} is a change, as from "raft log export" or "raft kv watch", and not a key of a state`,
+    `To get the keys that a log leads to: ${STATE_COMMAND}`,
+  );
 }
 
 function createNotAnItemError(record: unknown, position: number): RaftError {

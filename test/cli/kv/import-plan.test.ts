@@ -26,7 +26,7 @@ it.each<[string, readonly unknown[]]>([
   ['etcd, item by item', ETCD],
   ['Consul', [CONSUL]],
   ['Consul, item by item', CONSUL],
-  ['Consul, without flags', [CONSUL.map(({ key, value }) => ({ key, value }))]],
+  ['your own, as an array', [PAIRS.map(([key, value]) => ({ key, value, type: 'string' }))]],
   ['Consul, over HTTP', [CONSUL.map(({ key, value }) => ({ Key: key, Flags: 0, Value: value, Session: 'a' }))]],
   ['Consul, in mixed case', [CONSUL.map(({ value, ...item }) => ({ ...item, VALUE: value }))]],
   ['Consul, with line breaks', [CONSUL.map((item) => ({ ...item, value: item.value?.replace(/.../g, '$&\r\n') }))]],
@@ -40,6 +40,18 @@ it.each<[string, readonly unknown[]]>([
     for (const file of [text, windows, windows + windows, Buffer.from(windows, 'utf16le')])
       expect([...plan(file).puts.values()]).toEqual(PAIRS.map(([key, value]) => ({ op: 'put', key, value })));
   }
+});
+
+it.each([
+  { index: 5, term: 1, kind: 'put', op: 'put', key: 'a', value: '1' },
+  { index: 5, type: 'put', key: 'a', value: '1' },
+  { index: 5, type: 'delete', key: 'a', value: null },
+  { Header: {}, Events: [] },
+])('refuses the change %j in any format, and names log state', (change) => {
+  for (const format of [undefined, 'raft'] as const)
+    expect(() => plan(JSON.stringify([RAFT[0], change]), { format })).toThrow(
+      expect.objectContaining({ suggestions: [expect.stringContaining('raft log state')] }),
+    );
 });
 
 it.each(['', '[]', 'null', '{"header":{}}'])('reads the empty export %j only if forced', (file) => {
@@ -108,11 +120,11 @@ it.each([
 
 it.each([
   ['{"key":"YQ==","value":"Yg=="}', 'Yg==', /--format etcd/],
-  ['[{"key":"YQ==","value":"Yg=="}]', 'b', /--format etcd/],
+  ['[{"key":"YQ==","value":"Yg=="}]', 'Yg==', /--format etcd/],
   ['{"key":"a","value":"Yg=="}', 'Yg==', /--format consul/],
   ['{"key":"a","value":"Yg==","index":1}', 'Yg==', /^$/],
   ['{"key":"port","value":"true","session":"a"}', 'true', /^$/],
-  ['[{"key":"a","value":"Mike"}]', '2)\x1e', /--format raft/],
+  ['[{"key":"a","value":"Mike"}]', 'Mike', /^$/],
   ['{"key":"a","value":"b","lease":"0x0"}', 'b', /^$/],
   ['{"key":"YQ==","mod_revision":1}', '', /No item has a value/],
   ['{"type":"item","key":"a","value":"b"}', 'b', /no header/],
