@@ -30,6 +30,7 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
   'kv usage': ['du', 'count', 'size'],
   'kv import': ['load'],
   'kv touch': ['expire', 'extend'],
+  'kv undo': ['revert', 'rollback'],
   'cluster up': ['create', 'new', 'init', 'run', 'launch'],
   'cluster down': ['destroy', 'shutdown'],
 
@@ -49,7 +50,7 @@ const SYNONYMS: Readonly<Record<string, readonly string[]>> = {
 const DESTRUCTIVE_COMMANDS: ReadonlySet<string> = new Set([
   ...['down', 'kill', 'partition', 'pause', 'remove', 'restart', 'stop'].map((verb) => `cluster ${verb}`),
   ...['chaos', 'config remove', 'config set', 'guard', 'kv delete', 'kv txn', 'log repair', 'node rejoin'],
-  ...['kv import', 'kv touch', 'recover apply', 'snapshot restore', 'tls renew', 'upgrade finish'],
+  ...['kv import', 'kv touch', 'kv undo', 'recover apply', 'snapshot restore', 'tls renew', 'upgrade finish'],
 ]);
 
 /** Words that get only a help page: `demote` needs other arguments, and `stop` may be a typo of `top`. */

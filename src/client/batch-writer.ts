@@ -19,7 +19,7 @@ interface Client extends Pick<RaftClient, 'query'> {
   readonly level?: number;
 }
 
-type KeyWrite = Extract<Write, { op: 'put' | 'delete' }>;
+export type KeyWrite = Extract<Write, { op: 'put' | 'delete' }>;
 type Changes = Iterable<KeyWrite> | AsyncIterable<KeyWrite>;
 
 /** A node sends no heartbeats while it applies an entry, so changes that cannot be atomic go in smaller parts. */
@@ -30,11 +30,16 @@ const BURSTS_MAX = 3;
 
 const FULL_STORE_TEXT = 'The store is now full, and refuses the puts and locks of all clients.';
 
+export type GetCondition = (key: string) => Condition;
+
+export const requireAbsence: GetCondition = (key) => ({ key, exists: false });
+
 interface BatchOptions {
   readonly verb: 'Deleted' | 'Imported' | 'Restored';
   /** How to finish after a failure. */
   readonly suggestion: string;
-  readonly ifAbsent?: boolean;
+  /** A change is left out unless the condition for its key holds. */
+  readonly getCondition?: GetCondition | undefined;
   /** Applies to each request. */
   readonly call?: CallOptions;
   readonly bar?: { draw(progress: { done: number; total: number | undefined }): void; clear(): void };
@@ -43,8 +48,8 @@ interface BatchOptions {
 export class BatchWriter {
   /** How many changes the cluster has confirmed. */
   count = 0;
-  /** How many changes were left out because of `ifAbsent`. */
-  existingCount = 0;
+  /** The keys whose changes were left out because of `getCondition`. */
+  readonly skippedKeys: string[] = [];
   /** How many keys under `RESERVED_PREFIX` were kept. */
   sparedCount = 0;
   /** The index of the last confirmed transaction. */
@@ -99,35 +104,36 @@ export class BatchWriter {
 
   /** Sends one transaction at a time, so that other clients' writes get in between, and a failure leaves no gaps. */
   async send(client: Client, changes: Changes, total?: number, ttlMs?: number): Promise<void> {
-    const { ifAbsent = false, bar, suggestion } = this.options;
+    const { getCondition, bar } = this.options;
     try {
-      for await (const batch of splitIntoBatches(changes, ifAbsent, ttlMs)) {
+      for await (const batch of splitIntoBatches(changes, getCondition, ttlMs)) {
         for (let rest = batch; rest.length > 0;) rest = await this.#sendBatch(client, rest, ttlMs);
         this.#lastKey = batch.at(-1)?.key;
-        bar?.draw({ done: this.count + this.existingCount, total });
+        bar?.draw({ done: this.count + this.skippedKeys.length, total });
       }
     } catch (error) {
       if (!(error instanceof RaftError)) throw error;
       if (error.code !== 'outcome-unknown' && error.code !== 'session-expired') this.#inFlightCount = 0;
       if (this.count + this.#inFlightCount === 0) throw error;
       const cause = error.code === 'state-full' ? FULL_STORE_TEXT : `The last request failed: ${error.message}`;
-      const suggestions = [...error.suggestions, suggestion];
+      const suggestions = [...error.suggestions, ...this.listNextSteps()];
       throw new RaftError(error.code, `${this.describeProgress()} ${cause}`, { suggestions, cause: error });
     } finally {
       bar?.clear();
     }
   }
 
-  /** If existing keys made the transaction fail, returns the other changes. */
+  /** If conditions made the transaction fail, returns the other changes. */
   async #sendBatch(client: Client, batch: readonly KeyWrite[], ttlMs?: number): Promise<readonly KeyWrite[]> {
     this.#inFlightCount = batch.length;
-    const { index, response: bytes } = await this.#command(client, buildCommand(batch, this.options.ifAbsent, ttlMs));
+    const command = buildCommand(batch, this.options.getCondition, ttlMs);
+    const { index, response: bytes } = await this.#command(client, command);
     const response = parseKvResponse(bytes) as KvResponse<'txn' | 'cas' | 'put' | 'delete'>;
     this.#inFlightCount = 0;
-    const existing = new Set('failed' in response ? response.failed : []);
-    if ('swapped' in response && !response.swapped) existing.add(0);
-    this.existingCount += existing.size;
-    if (existing.size > 0) return batch.filter((_, position) => !existing.has(position));
+    const failed = new Set('failed' in response ? response.failed : []);
+    if ('swapped' in response && !response.swapped) failed.add(0);
+    for (const [position, { key }] of batch.entries()) if (failed.has(position)) this.skippedKeys.push(key);
+    if (failed.size > 0) return batch.filter((_, position) => !failed.has(position));
     this.index = index;
     this.firstIndex ??= index;
     this.count += batch.length;
@@ -136,6 +142,10 @@ export class BatchWriter {
 
   #command(client: Client, request: KvRequest) {
     return client.command(encodeKvRequest(request), { ...this.options.call, machine: 'kv' });
+  }
+
+  protected listNextSteps(): readonly string[] {
+    return [this.options.suggestion];
   }
 
   protected describeProgress(): string {
@@ -148,7 +158,7 @@ export class BatchWriter {
 
 /** Returns the size of a change that is sent alone, with JSON's escapes. */
 export function countChangeBytes(change: KeyWrite, ifAbsent = false): number {
-  return countJsonBytes(buildCommand([change], ifAbsent));
+  return countJsonBytes(buildCommand([change], ifAbsent ? requireAbsence : undefined));
 }
 
 function countJsonBytes(value: object): number {
@@ -156,28 +166,27 @@ function countJsonBytes(value: object): number {
 }
 
 /** A single change is sent bare, because the largest values leave no room for a transaction around them. */
-function buildCommand(changes: readonly KeyWrite[], ifAbsent = false, ttlMs?: number): KvRequest {
-  const only = changes.length === 1 ? changes[0] : undefined;
-  if (only === undefined || ttlMs !== undefined || (only.op === 'put' && hasLifetime(only)))
-    return { op: 'txn', conditions: ifAbsent ? changes.map(buildAbsence) : [], changes, ttlMs };
-  return ifAbsent && only.op === 'put' ? { ...only, op: 'cas', expect: null } : only;
-}
-
-function buildAbsence({ key }: KeyWrite): Condition {
-  return { key, exists: false };
+function buildCommand(changes: readonly KeyWrite[], getCondition?: GetCondition, ttlMs?: number): KvRequest {
+  const conditions = getCondition ? changes.map(({ key }) => getCondition(key)) : [];
+  const [only, condition] = changes.length === 1 && ttlMs === undefined ? [changes[0], conditions[0]] : [];
+  if (only === undefined || (only.op === 'put' && hasLifetime(only))) return { op: 'txn', conditions, changes, ttlMs };
+  if (condition === undefined) return only;
+  return only.op === 'put' && 'exists' in condition && !condition.exists
+    ? { ...only, op: 'cas', expect: null }
+    : { op: 'txn', conditions, changes };
 }
 
 async function* splitIntoBatches(
   changes: Changes,
-  ifAbsent: boolean,
+  getCondition: GetCondition | undefined,
   ttlMs?: number,
 ): AsyncGenerator<readonly KeyWrite[]> {
-  const bytesMax = COMMAND_BYTES_MAX - encodeKvRequest(buildCommand([], ifAbsent, ttlMs)).length;
+  const bytesMax = COMMAND_BYTES_MAX - encodeKvRequest(buildCommand([], getCondition, ttlMs)).length;
   let batch: KeyWrite[] = [];
   let batchBytes = 0;
   let isAtomic = true;
   for await (const change of changes) {
-    const bytes = countJsonBytes(change) + (ifAbsent ? countJsonBytes(buildAbsence(change)) + ','.length : 0);
+    const bytes = countJsonBytes(change) + (getCondition ? countJsonBytes(getCondition(change.key)) + ','.length : 0);
     if (batch.length === TRANSACTION_ITEMS_MAX || (batch.length > 0 && batchBytes + bytes > bytesMax)) {
       yield* splitIntoParts(batch);
       isAtomic = false;

@@ -1,14 +1,14 @@
-// Keeps an import from filling the store, which would stop the writes of every client.
+// Compares an import with the store: what it replaces, and whether it fits. A full store stops every client's writes.
 
 import type { RaftClient } from '../../client/client-types.ts';
-import { listKvItems } from '../../client/kv-list.ts';
 import { NodeProbe } from '../../client/node-probe.ts';
 import { RaftError } from '../../lib/errors.ts';
-import { CLIENT_TIMEOUT_MS } from '../../lib/limits.ts';
+import { CLIENT_TIMEOUT_MS, LIST_ITEMS_MAX } from '../../lib/limits.ts';
 import { formatBytes } from '../../lib/text/format.ts';
 import { DEADLINE_OVERHEAD_BYTES, estimateItemBytes } from '../../machines/kv/item-table.ts';
 import { hasLifetime } from '../../machines/kv/key-lifetime.ts';
 import { estimateAttachmentBytes } from '../../machines/kv/lease-table.ts';
+import type { KvListItem } from '../../machines/kv/protocol.ts';
 import type { Credentials } from '../../net/tls/credentials.ts';
 import type { Put } from '../../raft/model/transaction.ts';
 import { createStateFullError } from '../../raft/runtime/validation.ts';
@@ -16,6 +16,7 @@ import type { ServiceStats } from '../../raft/stats.ts';
 import { addSuggestions } from '../failure.ts';
 import { queryKv } from './kv.ts';
 
+type Reader = Pick<RaftClient, 'query'>;
 type Capacity = NonNullable<ServiceStats['state']>;
 
 /** Asks the leader, because only its limit counts. Scoped callers may not read statistics. */
@@ -44,7 +45,7 @@ export async function fetchCapacity(
 
 /** Returns the puts in an order that stays within the capacity. Throws `state-full` if their net growth exceeds it. */
 export async function fitIntoStore(
-  client: Pick<RaftClient, 'query'>,
+  client: Reader,
   puts: ReadonlyMap<string, Put>,
   { bytes, bytesMax, ifAbsent }: Capacity & { readonly ifAbsent: boolean },
 ): Promise<Iterable<Put>> {
@@ -53,7 +54,7 @@ export async function fitIntoStore(
   for (const put of puts.values()) growth += estimateBytes(put);
   if (growth <= freeBytes) return puts.values();
   const shrinking: Put[] = [];
-  for await (const item of listKvItems(client, { prefix: findCommonPrefix(puts.keys()) })) {
+  for await (const item of listExistingItems(client, puts)) {
     const { key, value, lease } = item;
     const put = puts.get(key);
     if (put === undefined) continue;
@@ -70,12 +71,45 @@ export async function fitIntoStore(
   throw addSuggestions(error, [], `The import does not fit: ${sizes}. Nothing was imported.`);
 }
 
+export async function countExistingKeys(client: Reader, puts: ReadonlyMap<string, Put>): Promise<number> {
+  let count = 0;
+  for await (const _ of listExistingItems(client, puts)) count++;
+  return count;
+}
+
+/** Each page begins just before the next key of the import, so that a few keys do not download a large store. */
+async function* listExistingItems(client: Reader, puts: ReadonlyMap<string, Put>): AsyncGenerator<KvListItem> {
+  const prefix = findCommonPrefix(puts.keys());
+  const keys = [...puts.keys()].sort();
+  let lastKey = '';
+  for (const [position, key] of keys.entries()) {
+    for (let limit = keys.length - position; lastKey < key; limit *= 4) {
+      const after = [lastKey, computeKeyBefore(key)].sort()[1] || null;
+      const query = { op: 'list', prefix, after, limit: Math.min(limit, LIST_ITEMS_MAX) } as const;
+      const { items, more } = await queryKv(client, query, 'linearizable');
+      yield* items.filter((item) => puts.has(item.key));
+      if (!more) return;
+      lastKey = items.at(-1)?.key ?? key;
+    }
+  }
+}
+
+/** Only a character below the surrogates can be lowered without changing how it sorts. */
+function computeKeyBefore(key: string): string {
+  const code = key.charCodeAt(key.length - 1);
+  return dropLastCharacter(key) + (code > 0 && code < 0xd800 ? `${String.fromCharCode(code - 1)}\uffff` : '');
+}
+
+function dropLastCharacter(text: string): string {
+  return text.replace(/.$/su, '');
+}
+
 function estimateBytes(item: Omit<Put, 'op'>): number {
   return estimateItemBytes(item.key, item.value) + (hasLifetime(item) ? DEADLINE_OVERHEAD_BYTES : 0);
 }
 
 function findCommonPrefix([first = '', ...others]: Iterable<string>): string {
   let prefix = first;
-  for (const key of others) while (!key.startsWith(prefix)) prefix = prefix.replace(/.$/su, '');
+  for (const key of others) while (!key.startsWith(prefix)) prefix = dropLastCharacter(prefix);
   return prefix;
 }

@@ -33,7 +33,7 @@ export async function sendKvCommand<Command extends KvRequest>(
 
 /** Runs a read-only query on the key-value store. Unlike `sendKvCommand`, it appends no log entry. */
 export async function queryKv<Query extends KvRequest>(
-  client: RaftClient,
+  client: Pick<RaftClient, 'query'>,
   query: Query,
   consistency: Consistency,
 ): Promise<KvResponse<Query['op']>> {

@@ -29,7 +29,11 @@ const CATCH_UP_POLL_MS = 25;
 type Note = (output: Output) => void;
 
 /** Chooses the member that `argument` names, or else the node that answers. Errors: `usage`, and of `connectToLogs`. */
-export async function chooseRemoteLog(argument: string | undefined, use: LogUse, note: Note): Promise<ChosenLog> {
+export async function chooseRemoteLog(
+  argument: string | undefined,
+  use: LogUse,
+  note: Note,
+): Promise<Required<ChosenLog>> {
   const connection = await connectToLogs(use.flags);
   const node = argument === undefined ? connection.status : await findMember(connection, argument);
   const flags = { server: use.flags.server?.join(','), tls: use.flags.tls?.join(',') };

@@ -1,19 +1,22 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
-import { withClient } from '../../cli/cluster/find-cluster.ts';
+import { withClient, withReader } from '../../cli/cluster/find-cluster.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
 import { printWarning } from '../../cli/io/paragraph.ts';
 import { BulkWrite } from '../../cli/kv/bulk-write.ts';
-import { fetchCapacity, fitIntoStore } from '../../cli/kv/import-capacity.ts';
+import { countExistingKeys, fetchCapacity, fitIntoStore } from '../../cli/kv/import-capacity.ts';
 import { FORMATS } from '../../cli/kv/import-items.ts';
 import { planImport } from '../../cli/kv/import-plan.ts';
 import { readJsonDocuments } from '../../cli/kv/json-documents.ts';
 import { describeSkippedKeys } from '../../cli/kv/kv.ts';
-import { TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
+import { countChangeBytes, requireAbsence } from '../../client/batch-writer.ts';
+import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { SNAPSHOT_LOG_BYTES_MIN, TRANSACTION_ITEMS_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { requireAccess } from '../../machines/kv/scope.ts';
 import type { Caller } from '../../net/tls/roles.ts';
+import type { Put } from '../../raft/model/transaction.ts';
 
 export class KvImport extends BaseCommand {
   static override summary = 'Import keys that were exported from raft, etcd or Consul.';
@@ -34,8 +37,9 @@ those that have expired, or were exported with a lease. Up to ${TRANSACTION_ITEM
   };
 
   static override flags = {
-    'dry-run': Flags.boolean({ description: 'Check the file and count its keys, without contacting the cluster.' }),
+    'dry-run': Flags.boolean({ description: 'Check the file, and count its keys and those that it would replace.' }),
     'if-absent': Flags.boolean({ description: 'Keep existing keys instead of overwriting them.' }),
+    yes: Flags.boolean({ description: 'Replace existing keys even if the import is too large to be undone.' }),
     format: Flags.option({
       description: 'Override the detected format: raft is text, consul has base64 values, and etcd also base64 keys.',
       options: ['raft', 'etcd', 'consul'] as const,
@@ -56,22 +60,32 @@ those that have expired, or were exported with a lease. Up to ${TRANSACTION_ITEM
     );
     for (const format of formats) this.noteText(`Format: ${format} (${FORMATS[format].encoding}).`);
     for (const warning of warnings) printWarning(warning);
-    const write = new BulkWrite('Imported', { ifAbsent });
+    const write = new BulkWrite('Imported', ifAbsent ? requireAbsence : undefined);
+    let replaced: number | undefined;
     const send = () =>
       withClient(flags, async (client, credentials, servers) => {
         if (puts.size === 0) return;
+        write.credentials = credentials;
         requireKeysInScope(credentials?.identity.caller, puts.keys());
         const capacity = await fetchCapacity(client, servers, credentials);
         if (capacity === undefined) printWarning("Cannot read the store's capacity, so the import may fill it.");
         const ordered = capacity ? await fitIntoStore(client, puts, { ...capacity, ifAbsent }) : puts.values();
-        await write.sendPuts(client, ordered, puts.size);
+        replaced = ifAbsent ? 0 : await countExistingKeys(client, puts).catch(warnOfUnknownCount);
+        if (replaced !== 0 && !flags.yes) requireUndoable(puts, replaced);
+        if (replaced) this.note(`Replacing ${pluralize(replaced, 'existing key')}.`);
+        await write.sendChanges(client, ordered, puts.size);
       });
     if (!isDryRun) await this.sendWithInterruptNotice(send, write.describeInterruption);
+    else
+      replaced = ifAbsent
+        ? 0
+        : await withReader(flags, (client) => countExistingKeys(client, puts)).catch(warnOfUnknownCount);
+    if (isDryRun && replaced) this.print(`It would replace ${pluralize(replaced, 'existing key')}.`);
     for (const line of [...describeSkippedKeys(leased, 'lease'), ...describeSkippedKeys(expired, 'expired')])
       this.print(line);
-    const existing = ifAbsent && !isDryRun ? write.existingCount : undefined;
+    const existing = ifAbsent && !isDryRun ? write.skippedKeys.length : undefined;
     if (existing) this.print(`Kept ${pluralize(existing, 'existing key')}.`);
-    const keys = puts.size - write.existingCount;
+    const keys = puts.size - write.skippedKeys.length;
     const verb = isDryRun ? `Without --dry-run, this imports${ifAbsent ? ' up to' : ''}` : 'Imported';
     this.printResult(
       {
@@ -81,12 +95,30 @@ those that have expired, or were exported with a lease. Up to ${TRANSACTION_ITEM
         expired,
         duplicates,
         existing,
+        replaced,
         dryRun: isDryRun,
-        index: write.index,
+        ...write.indexes,
       },
       () => `${verb} ${pluralize(keys, 'key')}.`,
     );
+    this.note(write.suggestUndo());
   }
+}
+
+function warnOfUnknownCount(error: unknown): undefined {
+  if (!(error instanceof RaftError)) throw error;
+  printWarning(`Cannot count the keys that the import replaces. ${error.message}`);
+  return undefined;
+}
+
+/** The undo needs the log from before the import, and nodes may compact that once the log has grown this much. */
+function requireUndoable(puts: ReadonlyMap<string, Put>, replaced: number | undefined): void {
+  if (puts.values().reduce((bytes, put) => bytes + countChangeBytes(put), 0) < SNAPSHOT_LOG_BYTES_MIN) return;
+  const risk = replaced === undefined ? 'may replace keys' : `replaces ${pluralize(replaced, 'existing key')}`;
+  throw createUsageError(`This import ${risk}, and is too large to be undone. Nothing was imported.`, [
+    'To keep those keys, add --if-absent.',
+    'To replace them, export them first, and add --yes.',
+  ]);
 }
 
 /** The cluster would refuse such a key only after the transactions before it have been written. */

@@ -8,6 +8,7 @@ import { keyTtlFlag, requestFlags } from '../../cli/flags/flags.ts';
 import { paragraph, printWarning } from '../../cli/io/paragraph.ts';
 import { isInputPiped, readFileOrStdin } from '../../cli/io/standard-input.ts';
 import { escapeLineIfTty } from '../../cli/io/terminal.ts';
+import { suggestUndo } from '../../cli/kv/bulk-write.ts';
 import { checkStarPrefix } from '../../cli/kv/kv.ts';
 import {
   describeComparison,
@@ -19,6 +20,9 @@ import { applyTransaction } from '../../client/apply-transaction.ts';
 import { createUsageError } from '../../lib/errors.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { hasLifetime } from '../../machines/kv/key-lifetime.ts';
+
+/** So many changes come from a file or a script, and are hard to reverse by hand. */
+const BULK_CHANGES_MIN = 10;
 
 export class KvTxn extends BaseCommand {
   static override summary = 'Change several keys atomically, if all conditions hold.';
@@ -86,10 +90,10 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
       lease: fileTransaction?.lease,
     };
     if (flags.touch && transaction.ttlMs === undefined) throw createUsageError('--touch needs --ttl.');
-    const { index, results } = await this.sendWithInterruptNotice(() =>
-      withClient(flags, async (client) => {
+    const { index, results, credentials } = await this.sendWithInterruptNotice(() =>
+      withClient(flags, async (client, credentials) => {
         for (const change of changes) if (change.op === 'deletePrefix') await checkStarPrefix(client, change.prefix);
-        return await applyTransaction(client, transaction);
+        return { ...(await applyTransaction(client, transaction)), credentials };
       }),
     );
     for (const [position, change] of changes.entries()) {
@@ -104,5 +108,8 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
         ? paragraph(`All conditions hold at index ${index}. Nothing was changed.`)
         : `The transaction was applied at index ${index}`,
     );
+    const isBulk = changes.length >= BULK_CHANGES_MIN;
+    if (isBulk || changes.some(({ op }, position) => op === 'deletePrefix' && results?.[position]))
+      this.note(suggestUndo(index, credentials));
   }
 }

@@ -19,6 +19,7 @@ import { describeSkippedKeys } from '../../cli/kv/kv.ts';
 import { warnOfStarPrefix } from '../../cli/kv/star-prefix.ts';
 import { suggestCertificateCommands, suggestStartCommand } from '../../cli/node/suggest-start.ts';
 import { parsePeers } from '../../client/addresses.ts';
+import { requireAbsence } from '../../client/batch-writer.ts';
 import type { RaftClient } from '../../client/client-types.ts';
 import { createLightClient } from '../../client/http-client.ts';
 import { createUsageError } from '../../lib/errors.ts';
@@ -142,19 +143,21 @@ does a backup from another cluster or from before a recovery.`;
     const risk = yes || changes.length === 0 ? undefined : describeMassRestore(comparison, prefix === '');
     if (risk !== undefined && !isDryRun) throw createUsageError(`${risk} Nothing was changed.`, [ADD_YES]);
     this.note(risk && [warning(risk), ADD_YES]);
-    const write = new BulkWrite('Restored', { ifAbsent: true });
+    const write = new BulkWrite('Restored', requireAbsence);
     if (!isDryRun && transaction.changes.length > 0) {
       write.index = (await this.sendWithInterruptNotice(() => sendRestoreTransaction(client, transaction))).index;
+      write.firstIndex = write.index;
       // If a later step fails, its error counts these keys too.
       write.count = transaction.changes.length;
     }
     if (!isDryRun && laterPuts.length > 0)
       await this.sendWithInterruptNotice(
-        () => write.sendPuts(client, laterPuts, changes.length),
+        () => write.sendChanges(client, laterPuts, changes.length),
         write.describeInterruption,
       );
-    if (write.existingCount > 0) this.print(`Kept ${pluralize(write.existingCount, 'key')} that came back meanwhile.`);
-    const count = changes.length - write.existingCount;
+    const existing = write.skippedKeys.length;
+    if (existing > 0) this.print(`Kept ${pluralize(existing, 'key')} that came back meanwhile.`);
+    const count = changes.length - existing;
     const position = formatSnapshotPosition(snapshot);
     const restoreDescription = `${pluralize(count, 'key')} to the state after ${position}`;
     this.printResult(
@@ -164,7 +167,8 @@ does a backup from another cluster or from before a recovery.`;
         leased: leasedKeys,
         expired: expiredKeys,
         expiring: expiringKeys,
-        existing: write.existingCount,
+        existing,
+        firstWrittenAt: write.firstIndex ?? null,
         writtenAt: write.index,
       },
       () => {
@@ -179,6 +183,7 @@ does a backup from another cluster or from before a recovery.`;
         );
       },
     );
+    this.note(write.suggestUndo());
   }
 
   async #createDataDirectories(

@@ -20,6 +20,7 @@ const COMMANDS = {
       'put',
       'touch',
       'txn',
+      'undo',
       'usage',
       'watch',
     ]),

@@ -43,6 +43,7 @@ it.each([
   const sent = new BulkWrite('Imported').send(client, buildPuts(10_005));
 
   await expect(sent).rejects.toMatchObject({ code, message: expect.stringContaining(text) });
+  await expect(sent).rejects.toHaveProperty('suggestions.1', 'To undo this: raft kv undo 1..');
 });
 
 it('reports the transaction in flight when it is interrupted', async () => {

@@ -1,6 +1,8 @@
-import { expect, it } from 'vitest';
+import * as fc from 'fast-check';
+import { expect, it, vi } from 'vitest';
 import { BulkWrite } from '../../../src/cli/kv/bulk-write.ts';
-import { fitIntoStore } from '../../../src/cli/kv/import-capacity.ts';
+import { countExistingKeys, fitIntoStore } from '../../../src/cli/kv/import-capacity.ts';
+import { requireAbsence } from '../../../src/client/batch-writer.ts';
 import type { RaftClient } from '../../../src/client/client-types.ts';
 import { COMMAND_BYTES_MAX } from '../../../src/lib/limits.ts';
 import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
@@ -18,7 +20,7 @@ function createStore(...commands: readonly object[]) {
     return { response: machine.apply(logIndex(++index), bytes, LEVEL_MAX), index };
   };
   for (const each of commands) command(Buffer.from(JSON.stringify(each)));
-  const client = { command, query: (text: string) => machine.query(Buffer.from(text)) } as unknown as RaftClient;
+  const client = { command, query: vi.fn((text: string) => machine.query(Buffer.from(text))) } as unknown as RaftClient;
   const arrange = (puts: readonly Put[], bytesMax: number, ifAbsent = false) =>
     fitIntoStore(client, new Map(puts.map((each) => [each.key, each])), {
       bytes: machine.stateBytes,
@@ -32,10 +34,10 @@ it.each([1, 2, 1_000])('keeps and counts an existing key among %i, also when rep
   const { machine, client } = createStore(put('0'));
   const puts = Array.from({ length }, (_, at) => put(String(at), 400));
   for (const existingCount of [1, length]) {
-    const write = new BulkWrite('Imported', { ifAbsent: true });
+    const write = new BulkWrite('Imported', requireAbsence);
     await write.send(client, puts);
 
-    expect(write).toMatchObject({ existingCount, count: length - existingCount });
+    expect(write).toMatchObject({ skippedKeys: { length: existingCount }, count: length - existingCount });
     expect([machine.items.size, machine.items.get('0')?.value]).toEqual([length, '€']);
   }
 });
@@ -44,11 +46,33 @@ it.each([false, true])('accepts an import that fits exactly, and no more (if abs
   const existing = [put('😀', 90), put('😁', 5), put('other'), { op: 'txn', changes: [put('😂')], ttlMs: 9_000 }];
   const puts = [put('😀', 10), put('😁', 50), put('😂'), put('😃', 900)];
   const { machine, client } = createStore(...existing);
-  await new BulkWrite('Imported', { ifAbsent }).send(client, puts);
+  await new BulkWrite('Imported', ifAbsent ? requireAbsence : undefined).send(client, puts);
   const { arrange } = createStore(...existing);
 
   expect(new Set(await arrange(puts, machine.stateBytes, ifAbsent))).toEqual(new Set(puts));
   await expect(arrange(puts, machine.stateBytes - 1, ifAbsent)).rejects.toMatchObject({ code: 'state-full' });
+});
+
+it('counts the keys that an import would replace', async () => {
+  const someKeys = fc.uniqueArray(
+    fc.string({ unit: fc.constantFrom('a', 'b', '😀', '\uffee'), minLength: 1, maxLength: 3 }),
+  );
+  await fc.assert(
+    fc.asyncProperty(someKeys, someKeys, async (stored, imported) => {
+      const { client } = createStore(...stored.map((key) => put(key)));
+      const count = await countExistingKeys(client, new Map(imported.map((key) => [key, put(key)])));
+      expect(count).toBe(new Set(stored).intersection(new Set(imported)).size);
+    }),
+  );
+});
+
+it('reads little of a large store to count a few keys', async () => {
+  const { client } = createStore(...Array.from({ length: 5_000 }, (_, at) => put(`m/${at}`)));
+
+  expect(await countExistingKeys(client, new Map(['a', 'm/4321', 'z'].map((key) => [key, put(key)])))).toBe(1);
+  expect(vi.mocked(client.query).mock.results.reduce((bytes, { value }) => bytes + value.length, 0)).toBeLessThan(
+    1_000,
+  );
 });
 
 it('frees space before it uses it', async () => {

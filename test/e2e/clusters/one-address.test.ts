@@ -57,6 +57,10 @@ const DATA: Scenarios = {
     await writeFile(join(cwd, 'keys.json'), '{"key":"size","value":"1"}');
     await check('kv import keys.json', 'Imported 1 key');
   },
+  'kv:undo': async ({ check, cluster }) => {
+    const { index } = await cluster.client.put('size', '2');
+    await check(`kv undo ${index}`, 'Undid the change of 1 key');
+  },
   'kv:watch': async ({ cluster, start }) => {
     const { child, ended } = start('kv watch tick --count 1');
     await eventually('the watch ends', () =>

@@ -8,7 +8,7 @@ it('advises a recovery only once the nodes are down, and an undo after a deletio
   await using cluster = await TestCluster.up(2, STEADY_LEADER);
   const index = Number(JSON.parse((await cluster.run('kv', 'put', 'a/1', 'x', '--json')).stdout).index);
   expect((await cluster.run('kv', 'delete', '--prefix', 'a/')).stderr).toContain(
-    `raft log state --at ${index} --prefix a/ --json --dir ${cluster.dir} | raft kv import - --if-absent --dir `,
+    `raft kv undo ${index + 1} --dir ${cluster.dir}`,
   );
   await eventually('the logs agree', async () => (await cluster.run('log', 'diff')).stdout.includes('logs agree'));
   expect((await cluster.run('log', 'diff')).stdout).not.toContain('recover');

@@ -27,14 +27,51 @@ it('checks a whole file first, and deletes ten pages of keys in one entry', asyn
     leased: [],
     expired: [],
     duplicates: 0,
+    replaced: 0,
     dryRun: false,
+    firstIndex: imported.index - 10,
     index: expect.any(Number),
   });
   const { stdout, stderr } = await kv('delete', '--prefix', 'app/', '--json');
   const deleted = JSON.parse(stdout);
-  expect(stderr).toContain(`raft log state --at ${imported.index} --prefix app/ `);
-  expect(deleted).toEqual({ prefix: 'app/', keys: 10_000, skipped: 0, dryRun: false, index: imported.index + 1 });
+  expect(stderr).toContain(`raft kv undo ${deleted.index} `);
+  expect(deleted).toEqual({
+    prefix: 'app/',
+    keys: 10_000,
+    skipped: 0,
+    dryRun: false,
+    firstIndex: imported.index + 1,
+    index: imported.index + 1,
+  });
   expect((await kv('list')).stdout).toBe('apple\tv\n');
+});
+
+it('undoes an import, a restore and an undo with the command that each prints', async () => {
+  const { importKeys, kv, url } = await startStore();
+  const follow = ({ stderr }: { stderr: string }) =>
+    raft(/^ {2}raft (kv undo .*)$/m.exec(stderr)?.[1]?.split(' ') ?? []);
+  const list = async () => (await kv('list', '--expiry')).stdout;
+  const file = join(temporaryDirectory(), 'empty.snapshot');
+  await raft(['snapshot', 'save', file, '--server', url]);
+  await kv('put', 'k/1', 'live', '--ttl', '1h');
+  const before = await list();
+  const keys = Array.from({ length: 10_001 }, (_, at) => `k/${at}`);
+
+  expect((await importKeys(keys, '--dry-run')).stdout).toContain('It would replace 1 existing key.');
+  const imported = await importKeys(keys);
+  expect(imported.stderr).toContain('Replacing 1 existing key.');
+  await kv('put', 'k/2', 'since');
+  const undone = await follow(imported);
+  expect(undone.stdout).toBe('Skipped k/2, which has changed since.\nUndid the change of 10000 keys.\n');
+  const after = await list();
+  expect(after).toBe(`${before}k/2\tnever\tsince\n`);
+
+  const restored = await raft(['snapshot', 'restore', file, '--prefix', 'k/', '--to', url, '--include-expiring']);
+  expect(await list()).toBe('');
+  const reverted = await follow(restored);
+  expect(await list()).toBe(after);
+  await follow(reverted);
+  expect(await list()).toBe('');
 });
 
 it('says that a prefix is not a pattern, if only its star keeps it from selecting keys', async () => {
@@ -75,6 +112,8 @@ it('passes a list above 16 MB through $TMPDIR, and prints nothing without it', a
   const items = Array.from({ length: 200 }, (_, at) => ({ key: `k${100 + at}`, value: 'v'.repeat(100_000) }));
   const input = items.map((item) => JSON.stringify(item)).join('\n');
   await raft(patient(['kv', 'import', '-', '--server', url]), { input });
+  const again = await raft(patient(['kv', 'import', '-', '--server', url]), { input });
+  expect(again).toMatchObject({ code: 2, stderr: expect.stringContaining('too large to be undone') });
   const list = (directory: string, ...flags: readonly string[]) =>
     raft(patient(['kv', 'list', '--server', url, ...flags]), { env: { TMPDIR: directory, TEMP: directory } });
   const missing = join(temporaryDirectory(), 'missing');

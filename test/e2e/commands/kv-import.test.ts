@@ -33,7 +33,7 @@ it('brings deleted keys back from the log, with their deadlines, except for newe
     await raft(patient(['kv', 'import', '-', '--if-absent', '--server', node.url]), { input: state.stdout }),
   ).toMatchObject({
     stdout: 'Kept 1 existing key.\nImported 2 keys.\n',
-    stderr: 'Format: raft (keys and values are text).\n',
+    stderr: expect.stringMatching(/^Format: raft \(keys and values are text\).\nTo undo this:/),
   });
   expect((await node.run('kv', 'list')).stdout).toBe('a/1\told\na/2\tnew\na/timed\told\nb\told\n');
   expect((await node.run('kv', 'get', 'a/timed', '--json')).stdout).toMatch(/"expiresAtMs":\d+,"ttlMs":600000/);
