@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createReadStream } from 'node:fs';
-import { pipeline } from 'node:stream';
-import { findCompression } from '../../inspect/log/compression.ts';
+import { findCompression, readContent } from '../../inspect/log/compression.ts';
+import { toArchiveError } from '../../inspect/open/decompress.ts';
 import { decodeUtf8 } from '../../lib/bytes.ts';
 import { createUsageError, RaftError } from '../../lib/errors.ts';
 import { createReadError } from '../../lib/fs-errors.ts';
@@ -64,6 +64,9 @@ async function* readDecompressed(path: string): AsyncGenerator<Uint8Array> {
   if (head !== null) file.unshift(head);
   const compression = head && findCompression(head);
   if (!compression) return yield* file;
-  // The reader of the returned stream gets any error.
-  yield* pipeline(file, compression.createDecompressor(true), () => {});
+  try {
+    yield* readContent(compression, file, true);
+  } catch (error) {
+    throw toArchiveError(path, error);
+  }
 }

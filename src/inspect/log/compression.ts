@@ -2,8 +2,16 @@
 
 // biome-ignore-all lint/suspicious/noControlCharactersInRegex: the patterns match the magic bytes of file formats
 
-import type { Transform } from 'node:stream';
-import { constants, createGunzip, createZstdDecompress, zstdCompressSync, zstdDecompressSync } from 'node:zlib';
+import type { Readable, Transform } from 'node:stream';
+import { finished } from 'node:stream/promises';
+import {
+  constants,
+  createGunzip,
+  createZstdDecompress,
+  type Zlib,
+  zstdCompressSync,
+  zstdDecompressSync,
+} from 'node:zlib';
 import { RaftError } from '../../lib/errors.ts';
 import { SCAN_CHUNK_BYTES } from '../../lib/limits.ts';
 
@@ -13,7 +21,7 @@ export interface Compression {
   /** The shell command that decompresses standard input or a path. */
   readonly command: string;
   /** With `mayBeCut`, input that ends too early gives the content up to there, instead of an error. */
-  createDecompressor(mayBeCut?: boolean): Transform;
+  createDecompressor(mayBeCut?: boolean): Transform & Zlib;
 }
 
 /** The file may be intact, but this process cannot decompress it. */
@@ -24,6 +32,9 @@ export class DecompressorError extends RaftError {
 }
 
 export const MAGIC_BYTES = 4;
+
+/** Node's error code for data after the end of a compressed stream. */
+export const TRAILING_GARBAGE_CODE = 'ERR_TRAILING_JUNK_AFTER_STREAM_END';
 
 export const GZIP: Compression = {
   pattern: /^\x1f\x8b\x08/,
@@ -40,6 +51,7 @@ const ZSTD: Compression = {
     requireCompleteZstd();
     return createZstdDecompress({
       chunkSize: SCAN_CHUNK_BYTES,
+      rejectGarbageAfterEnd: true,
       ...(mayBeCut && { finishFlush: constants.ZSTD_e_flush }),
     });
   },
@@ -62,4 +74,24 @@ function requireCompleteZstd(): void {
 export function findCompression(head: Uint8Array): Compression | undefined {
   const magic = Buffer.from(head.subarray(0, MAGIC_BYTES)).toString('latin1');
   return [GZIP, ZSTD].find(({ pattern }) => pattern.test(magic));
+}
+
+/**
+ * Streams the content of `file`, and closes it. Node silently stops at a zero byte after a gzip member, and its option
+ * against that also refuses a second member. So this checks that only padding was left unread, as gzip does.
+ */
+export async function* readContent(compression: Compression, file: Readable, mayBeCut = false): AsyncGenerator<Buffer> {
+  using _ = { [Symbol.dispose]: () => void file.destroy() };
+  const content = compression.createDecompressor(mayBeCut);
+  let [fileBytes, unpaddedBytes] = [0, 0];
+  file.once('error', (error) => content.destroy(error));
+  file.on('data', (chunk: Buffer) => {
+    const lastOffset = chunk.findLastIndex((byte) => byte !== 0);
+    if (lastOffset >= 0) unpaddedBytes = fileBytes + lastOffset + 1;
+    fileBytes += chunk.length;
+  });
+  yield* file.pipe(content);
+  await finished(file.unpipe(content).resume());
+  if (unpaddedBytes > content.bytesWritten)
+    throw Object.assign(new Error('Trailing garbage after the compressed data'), { code: TRAILING_GARBAGE_CODE });
 }

@@ -2,7 +2,7 @@ import { createReadStream } from 'node:fs';
 import { getErrorMessage, RaftError } from '../../lib/errors.ts';
 import { getSystemErrorCode } from '../../lib/fs-errors.ts';
 import { quoteShellArg } from '../../lib/text/quote.ts';
-import { type Compression, DecompressorError } from '../log/compression.ts';
+import { type Compression, DecompressorError, readContent, TRAILING_GARBAGE_CODE } from '../log/compression.ts';
 import { createUnreadableLogError } from '../log/read-error.ts';
 
 /** A packed file whose content cannot be recovered. `problem` is a clause, such as `its end is missing`. */
@@ -24,17 +24,13 @@ export async function* decompress(
 ): AsyncGenerator<Buffer> {
   // On macOS, all readers of a path such as /dev/stdin share one position.
   const file = createReadStream(path, { start: 0 });
-  const content = compression.createDecompressor();
-  file.once('error', (error) => content.destroy(createUnreadableLogError(name, error)));
   try {
-    for await (const chunk of file.pipe(content)) {
+    for await (const chunk of readContent(compression, file)) {
       onRead?.(file.bytesRead);
       yield chunk;
     }
   } catch (error) {
     throw toArchiveError(name, error);
-  } finally {
-    file.destroy();
   }
 }
 
@@ -47,7 +43,7 @@ export function toArchiveError(name: string, error: unknown): RaftError {
       `${name} needs a zstd window of more than 128 MiB, so it was not read.`,
       `Unpack it first: zstd -d --long=31 ${quoteShellArg(name)}`,
     );
-  if (code === 'Z_DATA_ERROR' || code?.startsWith('ZSTD_'))
+  if (code === 'Z_DATA_ERROR' || code === TRAILING_GARBAGE_CODE || code?.startsWith('ZSTD_'))
     return new DamagedArchiveError(name, 'its compressed data is damaged');
   // yauzl's own errors have no code.
   return code === undefined

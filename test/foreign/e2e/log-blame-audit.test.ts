@@ -1,6 +1,6 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { zstdCompressSync } from 'node:zlib';
+import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { expect, it } from 'vitest';
 import { raft } from '../../e2e/commands/in-process.ts';
 import { jsonLines } from '../../e2e/commands/runner.ts';
@@ -31,6 +31,15 @@ it('reads an audit log in zstd', async () => {
   const path = writeTemporaryFile(zstdCompressSync(readAuditText()));
   const { stdout } = await blame('/registry/cronjobs/shop0/report', '--audit-log', path);
   expect(stdout).toMatch(/ 345 .* carol, via cp1 /);
+});
+
+it.for([gzipSync, zstdCompressSync])('reads a cut audit log, but not a damaged one: %o', async (compress) => {
+  const part = compress(readAuditText());
+  const blameWith = (rest: Buffer) =>
+    blame('/registry/cronjobs/shop0/report', '--audit-log', writeTemporaryFile(Buffer.concat([part, rest])));
+  for (const length of [2, 100]) expect(await blameWith(part.subarray(0, length))).toMatchObject({ code: 0 });
+  const { stderr } = await blameWith(Buffer.from(part).fill(0, 0, 4));
+  expect(stderr).toContain('is damaged');
 });
 
 it('reads several files, and counts the lines that are cut', async () => {

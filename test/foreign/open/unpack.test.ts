@@ -16,6 +16,8 @@ const [ETCD, ZIP, NOMAD] = [read('etcd/backup.db'), read('etcd/backup.db.zip'), 
 /** With a checksum, as the zstd program writes it. */
 const zstd = (bytes: Uint8Array) => zstdCompressSync(bytes, { params: { [constants.ZSTD_c_checksumFlag]: 1 } });
 const SKIPPABLE_FRAME = Buffer.from('502a4d180400000000000000', 'hex');
+/** Longer than one read. */
+const ZEROS = Buffer.alloc(200_000);
 
 function save(bytes: Uint8Array): string {
   const path = join(temporaryDirectory(), 'backup');
@@ -40,6 +42,8 @@ describe('unpacking', () => {
       ETCD,
       ['zstd -dc'],
     ],
+    ['zstd that ends with a skippable frame', Buffer.concat([zstd(ETCD), SKIPPABLE_FRAME]), ETCD, ['zstd -dc']],
+    ['two gzip members, padded with zeros', Buffer.concat([gzipSync(''), gzipSync(ETCD), ZEROS]), ETCD, ['gzip -dc']],
     ['a backup of Nomad in zstd', zstd(NOMAD), NOMAD, ['zstd -dc']],
     ['zip', ZIP, ETCD, ['unzip -p']],
     ['a gzipped zip', gzipSync(ZIP), ETCD, ['gzip -dc', 'funzip']],
@@ -55,6 +59,11 @@ describe('unpacking', () => {
     ['a cut gzip', gzipSync(ETCD).subarray(0, 2_000)],
     ['a cut zstd', zstd(ETCD).subarray(0, -100)],
     ['a zstd with a wrong byte', flipByte(zstd(ETCD), 500)],
+    ['a zstd whose second frame has a wrong start', Buffer.concat([zstd(ETCD), flipByte(zstd(ETCD), 1)])],
+    ['a zstd that is cut in the start of a frame', Buffer.concat([zstd(ETCD), zstd(ETCD).subarray(0, 2)])],
+    ['a zstd whose second frame is zeroed', Buffer.concat([zstd(ETCD), ZEROS])],
+    ['a gzip whose second member has a zeroed start', Buffer.concat([gzipSync(ETCD), gzipSync(ETCD).fill(0, 0, 4)])],
+    ['a gzip with garbage after many zeros', Buffer.concat([gzipSync(ETCD), ZEROS, Buffer.from('garbage')])],
     ['a cut zip', ZIP.subarray(0, 2_000)],
     ['a gzip with a wrong byte', flipByte(gzipSync(ETCD), 1_000)],
     ['a zip with a wrong byte', flipByte(ZIP, 1_000)],
