@@ -4,7 +4,7 @@ import { getHeapStatistics, setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { RaftError } from '../errors.ts';
 import { suggestDoubleHeap } from '../state-limit.ts';
-import { readHeapBytesMax } from './heap.ts';
+import { canMeasureHeap, readHeapBytesMax } from './heap.ts';
 
 /** V8 gives up a little above this share of its limit, because its pages are never quite full. */
 const USED_SHARE_MAX = 0.9;
@@ -23,7 +23,7 @@ export function reserveHeap(subject: string, bytes = 0): void {
   if (uncheckedBytes < CHECK_INTERVAL_BYTES) return;
   uncheckedBytes = 0;
   const measure = () => getHeapStatistics().used_heap_size + bytes;
-  if (measure() < USED_SHARE_MAX * readHeapBytesMax()) return;
+  if (!canMeasureHeap() || measure() < USED_SHARE_MAX * readHeapBytesMax()) return;
   // Garbage must not count, or an input that fits would be refused.
   setFlagsFromString('--expose-gc');
   runInNewContext('gc()');

@@ -4,7 +4,7 @@ import { closeSync, openSync, readSync } from 'node:fs';
 import { EMPTY_BYTES } from '../../../lib/bytes.ts';
 import { RaftError } from '../../../lib/errors.ts';
 import { isNotFoundError } from '../../../lib/fs-errors.ts';
-import { readHeapBytesMax, readUsedHeapBytes } from '../../../lib/sys/heap.ts';
+import { canMeasureHeap, readHeapBytesMax, readUsedHeapBytes } from '../../../lib/sys/heap.ts';
 import { createHeapError } from '../../../lib/sys/heap-guard.ts';
 import { crc32 } from '../../../logfmt/crc.ts';
 import type { LogEntry } from '../../model/foreign-entry.ts';
@@ -17,7 +17,7 @@ const USED_HEAP_SHARE_MAX = 0.7;
 
 /** Throws `too-large` shortly before Node.js would crash with "heap out of memory", if the heap grew by `growthFactor`. */
 export function throwIfHeapIsFull(growthFactor = 1): void {
-  if (growthFactor * readUsedHeapBytes() >= USED_HEAP_SHARE_MAX * readHeapBytesMax())
+  if (canMeasureHeap() && growthFactor * readUsedHeapBytes() >= USED_HEAP_SHARE_MAX * readHeapBytesMax())
     throw createHeapError('The keys need');
 }
 
