@@ -165,5 +165,5 @@ async function checkRepaired(log: NamedLog): Promise<void> {
 }
 
 function noCount(): ExportCounters {
-  return { entries: 0, problems: 0, nonCommands: 0, formulas: 0 };
+  return { entries: 0, problems: 0, nonCommands: 0 };
 }

@@ -4,7 +4,6 @@ import { dirFlags } from '../../cli/flags/flags.ts';
 import { STDIO_PATH } from '../../cli/flags/parse-values.ts';
 import { requireRedirectedOutput } from '../../cli/io/binary-streams.ts';
 import { writeNewFile } from '../../cli/io/new-file.ts';
-import { printWarning } from '../../cli/io/paragraph.ts';
 import { withThroughputBar } from '../../cli/io/progress-bar.ts';
 import { defineLogArgument, findLog, findNativeLog } from '../../cli/log/find-log.ts';
 import { LogCommand, secretsFlags } from '../../cli/log/log-command.ts';
@@ -57,7 +56,9 @@ pass a data directory or --committed.`;
     }),
     committed: createIndexFlag('With --format original, treat entries up to this index as committed.'),
     'escape-formulas': Flags.boolean({
-      description: 'With --format csv, put an apostrophe before each cell that a spreadsheet would run as a formula.',
+      description:
+        'In CSV, put an apostrophe before each cell that a spreadsheet would run as a formula. This is the default. --no-escape-formulas writes the exact cells.',
+      allowNo: true,
     }),
     ...secretsFlags,
     ...selectionFlags,
@@ -83,7 +84,7 @@ pass a data directory or --committed.`;
     const { location, writerStatus } = await this.openLog(log, flags, format === 'original' ? findNativeLog : findLog);
     const selection = await resolveSelection(location, flags, this.note);
     const masker = this.createMasker(flags);
-    const counters: ExportCounters = { entries: 0, problems: 0, nonCommands: 0, formulas: 0 };
+    const counters: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
     await withThroughputBar('Exporting', async ({ update }) => {
       // Hide the progress bar if the rows go to the terminal too: they would overwrite each other.
       const progress =
@@ -105,13 +106,9 @@ pass a data directory or --committed.`;
     for await (const chunk of chunks) await this.write(chunk);
   }
 
-  #reportCounts({ path }: LogLocation, { problems, nonCommands, formulas }: ExportCounters): void {
+  #reportCounts({ path }: LogLocation, { problems, nonCommands }: ExportCounters): void {
     if (problems > 0)
       this.note(`Skipped ${pluralize(problems, 'damaged range')}. To list them: ${suggest('log verify', [path])}`);
-    if (formulas > 0)
-      printWarning(
-        `a spreadsheet would run ${pluralize(formulas, 'cell as a formula', 'cells as formulas')}. To prevent that, add --escape-formulas.`,
-      );
     if (nonCommands > 0)
       this.note(
         `${pluralize(nonCommands, 'no-op, configuration or session command', 'no-ops, configurations and session commands')} written. peterbourgon/raft will treat them as ordinary commands.`,

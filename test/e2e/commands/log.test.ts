@@ -214,7 +214,7 @@ function isDamage(row: unknown): boolean {
   return typeof row === 'object' && row !== null && 'problem' in row;
 }
 
-it('a CSV export warns once about formulas, and escapes them only on request', async () => {
+it('a CSV export escapes formulas, unless the exact cells are requested', async () => {
   const log = join(temporaryDirectory(), 'kv.log');
   const [formulas, others] = [
     ['=1+1', '+A1', '@A1', '-1+2'],
@@ -229,12 +229,7 @@ it('a CSV export warns once about formulas, and escapes them only on request', a
     return { values: stdout.match(/(?<=,put,k,)[^,]+/g), stderr };
   };
 
-  expect(await exportValues()).toEqual({
-    values: [...formulas, ...others],
-    stderr: expect.stringMatching(/^Warning: .* 4 cells .* --escape-formulas\.\n$/),
-  });
-  expect(await exportValues('--escape-formulas')).toEqual({
-    values: [...formulas.map((value) => `'${value}`), ...others],
-    stderr: '',
-  });
+  const escaped = { values: [...formulas.map((value) => `'${value}`), ...others], stderr: '' };
+  expect(await Promise.all([exportValues(), exportValues('--escape-formulas')])).toEqual([escaped, escaped]);
+  expect(await exportValues('--no-escape-formulas')).toEqual({ values: [...formulas, ...others], stderr: '' });
 });

@@ -4,7 +4,7 @@ import { locateAnyLog } from '../../../src/inspect/open/locate-any.ts';
 import { type ExportCounters, exportRows } from '../../../src/inspect/tools/report/export.ts';
 import { collect } from '../../inspect/temp-dir.ts';
 
-const noCount = (): ExportCounters => ({ entries: 0, problems: 0, nonCommands: 0, formulas: 0 });
+const noCount = (): ExportCounters => ({ entries: 0, problems: 0, nonCommands: 0 });
 
 async function exportFixture(name: string): Promise<readonly unknown[]> {
   const location = await locateAnyLog(join(import.meta.dirname, '../fixtures', name));

@@ -123,7 +123,7 @@ describe.each(Object.entries(SECRETS))('the secrets in %s', (path, secrets) => {
 
   it('are masked in exports, statistics and comparisons', async () => {
     const location = await locateAnyLog(join(FIXTURES, path));
-    const count: ExportCounters = { entries: 0, problems: 0, nonCommands: 0, formulas: 0 };
+    const count: ExportCounters = { entries: 0, problems: 0, nonCommands: 0 };
     const masked = new SecretMasker(true);
     const table = (await collect(exportAsText(location, 'csv', count, { secrets: masked }))).join('');
     expect(found(table)).toEqual([]);

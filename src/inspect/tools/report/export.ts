@@ -17,12 +17,10 @@ export interface ExportCounters {
   problems: number;
   /** Counted only by `exportPeterbourgonLog`: entries such as no-ops, which that library would apply as commands. */
   nonCommands: number;
-  /** The number of CSV cells that were written unchanged, although a spreadsheet would run them as formulas. */
-  formulas: number;
 }
 
 interface TextExportOptions extends OutputRowOptions {
-  /** Whether to put an apostrophe before each formula in CSV, so that a spreadsheet reads it as text. */
+  /** Whether to put an apostrophe before each formula in CSV, so that a spreadsheet reads it as text. Default: true. */
   readonly escapesFormulas?: boolean;
 }
 
@@ -62,7 +60,7 @@ export async function* exportAsText(
   let chunk = format === 'csv' ? `${EXPORT_COLUMNS.join(',')}\n` : '';
   for await (const row of exportRows(location, counters, options)) {
     const fields = toTextRow(row);
-    chunk += format === 'csv' ? formatCsvLine(fields, counters, options) : formatNdjsonLine(fields);
+    chunk += format === 'csv' ? formatCsvLine(fields, options) : formatNdjsonLine(fields);
     if (chunk.length < CHUNK_CHARACTERS) continue;
     yield chunk;
     chunk = '';
@@ -118,14 +116,11 @@ function formatNdjsonLine(fields: TextRow): string {
 }
 
 /** RFC 4180, but with a line feed at the end. Null becomes an empty field, and an empty string is quoted. */
-function formatCsvLine(fields: TextRow, counters: ExportCounters, { escapesFormulas }: TextExportOptions): string {
+function formatCsvLine(fields: TextRow, { escapesFormulas = true }: TextExportOptions): string {
   const cells = EXPORT_COLUMNS.map((column) => {
     const value = fields[column] ?? null;
     if (value === true) return 'true';
-    if (typeof value !== 'string' || !isFormula(value)) return value;
-    if (escapesFormulas) return `'${value}`;
-    counters.formulas++;
-    return value;
+    return escapesFormulas && typeof value === 'string' && isFormula(value) ? `'${value}` : value;
   });
   return `${cells.map(formatCsvField).join(',')}\n`;
 }

@@ -29,7 +29,7 @@ const LOG = encodeFrames(
 /** `TIME_MS` in a table. */
 const TIME = '2026-01-31T12:00:00.000Z';
 
-const noCount = (): ExportCounters => ({ entries: 0, problems: 0, nonCommands: 0, formulas: 0 });
+const noCount = (): ExportCounters => ({ entries: 0, problems: 0, nonCommands: 0 });
 
 async function table(format: 'ndjson' | 'csv', bytes = LOG, where?: string): Promise<string> {
   await using dir = await TempDir.make();
@@ -92,7 +92,7 @@ describe('an export as a table', () => {
     const location = await locateLog(fixturePath('damaged-log/two-bitflips.log'));
     const lines = (await collect(exportAsText(location, 'ndjson', count))).join('').trimEnd().split('\n');
     expect(lines.length).toBe(400);
-    expect(count).toEqual({ entries: 400, problems: 2, nonCommands: 0, formulas: 0 });
+    expect(count).toEqual({ entries: 400, problems: 2, nonCommands: 0 });
   });
 });
 
@@ -215,7 +215,7 @@ describe('an export as Parquet', () => {
       const path = await dir.write('x.log', encodeFrames(entries));
       const { rows, groups, count } = await parquet(path);
       expect(groups).toBe(groupsExpected);
-      expect(count).toEqual({ entries: entries.length, problems: 0, nonCommands: 0, formulas: 0 });
+      expect(count).toEqual({ entries: entries.length, problems: 0, nonCommands: 0 });
       expect(rows.map(asJson)).toEqual(await ndjson(path));
     }
   });
@@ -229,7 +229,7 @@ describe('an export for the original', () => {
     expect(Buffer.from(bytes).equals(fixture('seed-log/mixed.log'))).toBe(true);
     const part = concatBytes(await collect(exportPeterbourgonLog(location, 3n, noCount())));
     expect(Buffer.from(bytes.subarray(0, part.length)).equals(part)).toBe(true);
-    expect(count).toEqual({ entries: 402, problems: 0, nonCommands: 0, formulas: 0 });
+    expect(count).toEqual({ entries: 402, problems: 0, nonCommands: 0 });
   });
 
   it('counts entries that are no plain commands', async () => {
