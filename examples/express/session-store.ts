@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import session, { type SessionData } from 'express-session';
 import type { Store } from 'raft-toolkit';
 
@@ -18,16 +19,16 @@ export class RaftSessionStore extends session.Store {
   }
   override get(id: string, done: Done<SessionData | null>) {
     const parse = (json?: string) => (json === undefined ? null : JSON.parse(json));
-    settle(this.#store.get(this.#prefix + id).then(parse), done);
+    settle(this.#store.get(this.#buildKey(id)).then(parse), done);
   }
   override set(id: string, data: SessionData, done?: Done) {
-    settle(this.#store.put(this.#prefix + id, JSON.stringify(data), getLifetime(data)), done);
+    settle(this.#store.put(this.#buildKey(id), JSON.stringify(data), getLifetime(data)), done);
   }
   override touch(id: string, data: SessionData, done?: Done) {
-    settle(this.#store.touch(this.#prefix + id, getLifetime(data)), done);
+    settle(this.#store.touch(this.#buildKey(id), getLifetime(data)), done);
   }
   override destroy(id: string, done?: Done) {
-    settle(this.#store.delete(this.#prefix + id), done);
+    settle(this.#store.delete(this.#buildKey(id)), done);
   }
   override length(done: Done<number>) {
     settle(this.#store.count(this.#prefix), done);
@@ -39,11 +40,16 @@ export class RaftSessionStore extends session.Store {
   override clear(done?: Done) {
     settle(this.#store.deletePrefix(this.#prefix, { atomic: false }), done);
   }
+  /** A session's ID is a secret, and keys show up in logs and backups. */
+  #buildKey(id: string) {
+    return this.#prefix + hash('sha256', id, 'base64url');
+  }
 }
 
-/** A cookie that has expired, even in 1970, expires its session now. */
-function getLifetime({ cookie: { expires } }: SessionData) {
-  return expires ? { expiresAtMs: Math.max(new Date(expires).getTime(), Date.now()) } : { ttlMs: IDLE_MS };
+/** `cookie.expires` can be long past: it comes from the stored value, which `touch` does not rewrite. */
+function getLifetime({ cookie: { originalMaxAge } }: SessionData) {
+  if (typeof originalMaxAge !== 'number') return { ttlMs: IDLE_MS };
+  return { expiresAtMs: Date.now() + Math.max(originalMaxAge, 0) };
 }
 
 function settle<T>(call: Promise<T>, done?: Done<T>) {

@@ -1,6 +1,7 @@
 // Runs the stores of examples/express under express-session and express-rate-limit, against a real node.
 
 import { spawn } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import type { AddressInfo } from 'node:net';
 import { join } from 'node:path';
@@ -90,6 +91,10 @@ describe('the session store', () => {
       if ('save' in request.query) request.session.save((error) => response.sendStatus(error ? 500 : 200));
       else response.sendStatus(200);
     });
+    routes.get('/save', (request, response) => {
+      // Before the response ends, which would store the session again.
+      request.session.save(() => store.get(request.sessionID, (_, data) => response.send(data?.user ?? 'nobody')));
+    });
     routes.get('/sign-out', (request, response) => {
       request.session.destroy((error) => response.sendStatus(error ? 500 : 200));
     });
@@ -98,7 +103,12 @@ describe('the session store', () => {
     const signIn = async (user = 'ann') => {
       const { cookie, text: id } = await send(`${url}/write/${user}`);
       const visit = (path: string) => send(url + path, cookie);
-      return { key: prefix + id, visit, read: async () => (await visit('/read')).text };
+      return {
+        id,
+        key: prefix + hash('sha256', id, 'base64url'),
+        visit,
+        read: async () => (await visit('/read')).text,
+      };
     };
     return { store, signIn };
   }
@@ -159,6 +169,23 @@ describe('the session store', () => {
       await eventually('the session expires', async () => (await client.get(key)) === undefined);
       expect(await read()).toBe('nobody');
     }
+  });
+
+  it('keeps a session that a handler saves after its stored expiry', async () => {
+    const { key, visit, read } = await (await startSessions('saved/')).signIn();
+    // This is what remains after hours of requests that only call `touch`.
+    const { cookie, user } = JSON.parse((await client.get(key)) ?? '');
+    await client.put(key, JSON.stringify({ user, cookie: { ...cookie, expires: new Date(0) } }), { keepTtl: true });
+
+    expect([(await visit('/save')).text, await read()]).toEqual(['ann', 'ann']);
+    expect((await client.getItem(key))?.expiresAtMs).toBeGreaterThan(Date.now() + 0.75 * HOUR_MS);
+  });
+
+  it("does not store a session's ID", async () => {
+    const { id } = await (await startSessions('secret/')).signIn();
+    const items = [...(await client.list('secret/'))];
+    expect(items).toHaveLength(1);
+    expect(JSON.stringify(items)).not.toContain(id);
   });
 
   it('fails a request, rather than signing the user out, if the session cannot be read', async () => {
