@@ -10,7 +10,11 @@ process.once('disconnect', () => process.exit());
 const report = (message: Report) => process.send?.(message, (error) => error && process.exit());
 
 const [dataDir = '', listen, ...peers] = process.argv.slice(2);
-const node = await startNode({ machine: list, dataDir, listen, peers, autoJoin: true });
+const node = await startNode({ machine: list, dataDir, listen, peers, autoJoin: true }).catch((error) => {
+  if (!(error instanceof RaftError)) throw error;
+  console.error(`${error.message}\nTo start with other ports and an empty list: npm run demo -- 7900`);
+  return process.exit(1);
+});
 
 function reportState(): void {
   try {

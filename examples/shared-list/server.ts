@@ -9,7 +9,14 @@ import { connect, type RaftError } from '../../src/index.ts';
 import { type Change, list } from './list.ts';
 import type { NodeState, Report } from './node.ts';
 
+/** A node reports ten times a second, unless it hangs. */
+const SILENCE_MS = 1_000;
+
 const [port = '7800', directory = `demo-data/list-${port}`] = process.argv.slice(2);
+if (!/^[1-9]\d*$/.test(port) || Number(port) + 3 > 65_535) {
+  console.log('Usage: npm run demo -- [PORT [DIRECTORY]]\nThe page takes PORT (7800), and the nodes the next three.');
+  process.exit(port === '--help' || port === '-h' ? 0 : 2);
+}
 const servers = [1, 2, 3].map((id) => `127.0.0.1:${Number(port) + id}`);
 const children = new Map<number, ChildProcess>();
 const nodes: NodeState[] = servers.map(() => ({ state: 'down' }));
@@ -26,13 +33,17 @@ function forkNode(id: number): void {
   const child = fork(new URL('node.ts', import.meta.url), [`${directory}/node${id}`, listen, ...servers]);
   children.set(id, child);
   nodes[id - 1] = { state: 'starting' };
+  let silence: NodeJS.Timeout | undefined;
   child.on('message', (report: Report) => {
+    clearTimeout(silence);
+    silence = setTimeout(() => (nodes[id - 1] = { state: 'no answer' }), SILENCE_MS);
     if ('state' in report) nodes[id - 1] = report;
     else if (report.changes.length >= (changes?.length ?? 0)) changes = report.changes;
     // Most nodes have no data, so this is a new cluster.
     if (nodes.filter(({ state }) => state === 'waiting').length > 1) changes = [];
   });
   child.once('close', () => {
+    clearTimeout(silence);
     children.delete(id);
     nodes[id - 1] = { state: 'down' };
   });
