@@ -10,7 +10,8 @@ import { createLocalNodeFiles } from '../cli/node/local-node-files.ts';
 import type { TopExit } from '../cli/tui/top/run-top.ts';
 import { createLightClient } from '../client/http-client.ts';
 import { etcdFlags, findAnyCluster } from '../foreign/live.ts';
-import { createUsageError } from '../lib/errors.ts';
+import { createUsageError, type RaftErrorCode } from '../lib/errors.ts';
+import { findVerdictError } from '../operate/health/describe-overview.ts';
 import type { ClusterOverview } from '../operate/health/overview.ts';
 import { holdFileWarnings } from '../operate/local/file-warnings.ts';
 import { createRemoteActions, createTopActions } from '../operate/local/node-actions.ts';
@@ -27,7 +28,7 @@ export class Top extends BaseCommand {
   static override description =
     prose`Shows whether writes are accepted, how many more nodes can fail, which node is the leader, and which nodes are
 behind or slow. It also works with etcd. In a terminal it uses the full screen: press ? for help and q to quit.
-Otherwise it prints the status once. With --json, it instead prints one object per interval until Ctrl-C, even in a
+Otherwise it prints the status once, and exits with the same code as raft status. With --json, it instead prints one object per interval until Ctrl-C, even in a
 terminal. --record and --html save the session, with or without a terminal. A recording contains node names and
 addresses, but no keys or values.`;
 
@@ -72,6 +73,7 @@ addresses, but no keys or values.`;
     // An overview is the state of all nodes at one time, and the problems found in it.
     const overviews = this.#watchAndRecord({ ...targetCluster, signal: stopController.signal, intervalMs }, recorder);
     let exitReason = 'quit' as TopExit;
+    let verdictError: RaftErrorCode | undefined;
     try {
       await recorder.recordWhile(async () => {
         if (canUseFullScreen() && !this.jsonEnabled() && !flags.once) {
@@ -90,7 +92,7 @@ addresses, but no keys or values.`;
           this.note('Recording until Ctrl-C.');
           // Consuming the generator does the recording.
           for await (const _ of overviews);
-        } else await this.#printOverviews(overviews, flags.once);
+        } else verdictError = await this.#printOverviews(overviews, flags.once);
         stopController.abort();
       });
     } finally {
@@ -98,17 +100,22 @@ addresses, but no keys or values.`;
     }
     if (isRecording) this.note(recorder.renderSummary());
     else if (exitReason === 'interrupted') this.exit(getSignalExitCode('SIGINT'));
+    this.exitIfFailed(verdictError);
   }
 
-  /** Prints only the first overview; with `--json` and without `--once`, prints every overview. */
-  async #printOverviews(overviews: AsyncIterable<ClusterOverview>, isOnce: boolean): Promise<void> {
+  /** Prints the first overview, and returns its verdict. With `--json` and without `--once`, prints every overview. */
+  async #printOverviews(
+    overviews: AsyncIterable<ClusterOverview>,
+    isOnce: boolean,
+  ): Promise<RaftErrorCode | undefined> {
     const { formatTopText } = await import('../cli/tui/top/top-text.ts');
     for await (const overview of overviews) {
       await this.writeResult(overview, () =>
         formatTopText(overview, { columns: process.stdout.columns || NON_TTY_COLUMNS }),
       );
-      if (isOnce || !this.jsonEnabled()) return;
+      if (isOnce || !this.jsonEnabled()) return findVerdictError(overview);
     }
+    return undefined;
   }
 
   async *#watchAndRecord(options: WatchClusterOptions, recorder: Recorder): AsyncGenerator<ClusterOverview> {

@@ -31,8 +31,11 @@ it('refuses writes while inodes are low, and accepts deletes until they run out'
   await waitForMetric('raft_disk_free_inodes 10\n');
   await expect(client.put('key', 'value')).rejects.toMatchObject({ code: 'disk-full' });
   await client.delete('key');
-  const { stdout } = await execa(process.execPath, [THIS_PROGRAM, 'status', '--server', url], { reject: false });
-  expect(stdout).toMatch(/low on inodes.*df -i/s);
+  const run = (...args: string[]) =>
+    execa(process.execPath, [THIS_PROGRAM, ...args, '--server', url], { reject: false });
+  const [status, top] = await Promise.all([run('status'), run('top', '--once', '--json')]);
+  expect(status.stdout).toMatch(/low on inodes.*df -i/s);
+  expect([status.exitCode, top.exitCode]).toEqual([1, 1]);
 
   setStats({ files: 1000, ffree: 0 });
   await waitForMetric('raft_disk_free_inodes 0\n');

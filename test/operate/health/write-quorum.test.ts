@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
 import { buildOverview } from '../../../src/operate/health/build-overview.ts';
+import { findVerdictError } from '../../../src/operate/health/describe-overview.ts';
 import { buildObservation } from '../../../src/operate/health/observation.ts';
 import { nodeId } from '../../../src/raft/model/brands.ts';
 import { member } from '../../cli/statuses.ts';
@@ -41,6 +42,18 @@ it('so does a node that lacks more than clients wait for', () => {
   );
 
   expect(overviewOf(threeNodes({ 1: withLag(3_000) }))).toMatchObject({ toleratedFailures: 1 });
+});
+
+it.each<[string | undefined, string, Parameters<typeof threeNodes>[0]]>([
+  [undefined, 'a minority is down', { 3: null }],
+  [undefined, 'a minority has a full disk', { 2: FULL }],
+  [undefined, 'the store is nearly full', { 1: { stats: { state: { bytes: 99, bytesMax: 100 } } } }],
+  ['state-full', 'the store is full', { 1: { stats: { state: { bytes: 101, bytesMax: 100 } } } }],
+  ['disk-full', 'a majority has a full disk or is down', { 2: FULL, 3: null }],
+  ['no-leader', 'a majority is far behind or down', { 1: withLag(13_000), 2: { status: { lastIndex: 0 } }, 3: null }],
+])('under a leader, the verdict is the error %s if %s', (code, _, changes) => {
+  const overview = overviewOf(threeNodes(changes));
+  expect([overview.leader, findVerdictError(overview)]).toEqual(['1', code]);
 });
 
 it('a node whose certificate is refused is not there when another one fails', () => {

@@ -9,12 +9,13 @@ import { buildEtcdOverview } from '../../../../src/foreign/etcd/live/overview.ts
 import { pollMember } from '../../../../src/foreign/etcd/live/poll-member.ts';
 import { ETCD_REQUESTS } from '../../../../src/foreign/etcd/live/requests.ts';
 import { encodeUtf8 } from '../../../../src/lib/bytes.ts';
+import { findVerdictError } from '../../../../src/operate/health/describe-overview.ts';
 import { CONTEXT } from './rule-context.ts';
 
 const NAMES = ['m1', 'm2', 'm3'];
 
-/** Diagnoses a cluster with an alarm. The members with a hash are running, and the last of them is the leader. */
-function diagnoseAlarm(hashes: readonly DataHash[], error = 'alarm:CORRUPT ', size = hashes.length, learner = '') {
+/** Builds the overview of a cluster with an alarm. The members with a hash are running, and the last of them is the leader. */
+function observeAlarm(hashes: readonly DataHash[], error = 'alarm:CORRUPT ', size = hashes.length, learner = '') {
   const members = NAMES.slice(0, size).map((name, i) => {
     return { id: String(i + 1), name, peerUrls: [], clientUrls: [`http://${name}:2379`], isLearner: name === learner };
   });
@@ -27,8 +28,11 @@ function diagnoseAlarm(hashes: readonly DataHash[], error = 'alarm:CORRUPT ', si
   });
   const etcdctl = (targets: readonly EtcdMember[], command: string) => `${targets.map(({ name }) => name)}: ${command}`;
   const history = { leaderForMs: null, events: [] };
-  const overview = buildEtcdOverview(buildEtcdObservation(answers, 0), history, { ...CONTEXT, etcdctl });
-  return overview.problems.find(({ code }) => code === 'states-differ' || code === 'state-full');
+  return buildEtcdOverview(buildEtcdObservation(answers, 0), history, { ...CONTEXT, etcdctl });
+}
+
+function diagnoseAlarm(...args: Parameters<typeof observeAlarm>) {
+  return observeAlarm(...args).problems.find(({ code }) => code === 'states-differ' || code === 'state-full');
 }
 
 it.each([
@@ -41,6 +45,13 @@ it.each([
 });
 
 const HASH = { generation: 1, revision: '62', value: 7 };
+
+it.each([
+  ['CORRUPT', 'damaged'],
+  ['NOSPACE', 'state-full'],
+])('with a %s alarm, the verdict is the error %s', (alarm, code) => {
+  expect(findVerdictError(observeAlarm([HASH, HASH, HASH], `memberID:1 alarm:${alarm} `))).toBe(code);
+});
 
 it.each([
   ['its only member', [HASH], 'memberID:1 alarm:CORRUPT ', 'm1'],
