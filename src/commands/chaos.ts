@@ -11,11 +11,11 @@ import { writeNewFile } from '../cli/io/new-file.ts';
 import { hanging, printWarning } from '../cli/io/paragraph.ts';
 import { getSignalExitCode } from '../cli/io/signals.ts';
 import { canRedraw } from '../cli/io/terminal.ts';
-import { createChaosActions, renderChaosSummary } from '../cli/trials/chaos-report.ts';
+import { createChaosActions, explainInconclusive, renderChaosSummary } from '../cli/trials/chaos-report.ts';
 import { withScratchCluster } from '../cli/trials/scratch-cluster.ts';
 import { VIOLATION_EXIT_CODE } from '../cli/trials/simulation-report.ts';
 import { requirePresent } from '../lib/assert.ts';
-import { createUsageError, toRaftError } from '../lib/errors.ts';
+import { createUsageError, getExitCode, toRaftError } from '../lib/errors.ts';
 import { checkDestination } from '../lib/sys/check-path.ts';
 import { requireSignals } from '../lib/sys/platform/signals.ts';
 import { formatJsonLine } from '../lib/text/json-line.ts';
@@ -43,8 +43,8 @@ export class ChaosCommand extends BaseCommand {
   static override description =
     prose`Kills, pauses and demotes nodes, and disrupts the network. Then it undoes the faults, and checks that no
 acknowledged write was lost, that the client history is linearizable, and that lock holders never overlapped. The exit
-code is 4 if a check fails, and 5 if a node exits unexpectedly or the cluster does not recover. Press Ctrl-C to skip to
-the checks.
+code is 4 if a check fails, 5 if a node exits unexpectedly or the cluster does not recover, and 3 if the run is
+inconclusive. Press Ctrl-C to skip to the checks.
 
 Test keys start with chaos/, and are deleted if all checks pass. A state machine built with defineMachine gets random
 commands instead, and is checked against a replay of the log. That test runs in an empty, temporary cluster of the same
@@ -98,7 +98,7 @@ size, so your state stays as it is.`;
       this.note(`Testing the machine in a temporary cluster: ${scratch.dir}`);
       return await this.#test(scratch, await MachineWorkload.create(scratch, type), flags);
     };
-    const { violation, recordingError } = await (type.definition === undefined
+    const { violation, isInconclusive, recordingError } = await (type.definition === undefined
       ? this.#test(cluster, undefined, flags)
       : withScratchCluster({ ...cluster, machineFile }, this.#stopController.signal, testScratch)
     ).catch((error: unknown) =>
@@ -106,6 +106,7 @@ size, so your state stays as it is.`;
     );
     if (violation !== null) this.exit(VIOLATION_EXIT_CODE[violation.kind]);
     if (recordingError !== undefined) throw recordingError;
+    if (isInconclusive) this.exit(getExitCode('answered-no'));
   }
 
   async #test(
@@ -168,7 +169,7 @@ size, so your state stays as it is.`;
     this.printResult(report, () => renderChaosSummary(report, this.advise));
     const recordingError = await recordingErrorPromise;
     if (recordingError === undefined && flags.record !== undefined) this.note(recorder.renderSummary());
-    return { violation: report.violation, recordingError };
+    return { violation: report.violation, isInconclusive: explainInconclusive(report) !== undefined, recordingError };
   }
 }
 

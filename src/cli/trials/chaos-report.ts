@@ -90,12 +90,18 @@ function formatLongGapWarning({ longestGap, commands }: ChaosReport): string {
   return `WARNING: Writes were unavailable for ${(longestGap.ms / 1_000).toFixed(1)} s, longer than a single fault should cause. Check whether the host is overloaded${ending}`;
 }
 
-function describeVerdict({ violation, faults, writes, linearizable }: ChaosReport): string {
-  if (violation !== null) return `FAILED: ${violation.detail}`;
-  if (faults === 0) return 'INCONCLUSIVE: No fault was injected. Use a longer --duration.';
-  if (writes.acknowledged === 0) return 'INCONCLUSIVE: No write was acknowledged, so there was nothing to check.';
-  if (linearizable === null) return 'INCONCLUSIVE: No acknowledged write was lost, but linearizability is undecided.';
+function describeVerdict(report: ChaosReport): string {
+  if (report.violation !== null) return `FAILED: ${report.violation.detail}`;
+  const reason = explainInconclusive(report);
+  if (reason !== undefined) return `INCONCLUSIVE: ${reason}`;
   return 'PASSED: No acknowledged write was lost, the history is linearizable, and the cluster recovered.';
+}
+
+/** Returns why a run without a violation proves nothing, or undefined if it has passed. */
+export function explainInconclusive({ faults, writes, linearizable }: ChaosReport): string | undefined {
+  if (faults === 0) return 'No fault was injected. Use a longer --duration.';
+  if (writes.acknowledged === 0) return 'No write was acknowledged, so there was nothing to check.';
+  return linearizable === null ? 'No acknowledged write was lost, but linearizability is undecided.' : undefined;
 }
 
 function describeLostWrites(lost: readonly string[] | null): string {

@@ -97,6 +97,11 @@ it('a healthy cluster passes chaos, and is whole and clean afterwards', async ()
   expect((await cluster.run('status')).code).toBe(0);
 });
 
+it('chaos exits with 3 if it ends before its first fault', async () => {
+  const stdout = expect.stringContaining('INCONCLUSIVE: No fault');
+  expect(await cluster.run('chaos', '--duration', '0.01')).toMatchObject({ code: 3, stdout });
+});
+
 it('chaos reports an acknowledged write that is gone, also after Ctrl-C', async () => {
   const chaos = cluster.start('chaos', '--duration', '600', '--json');
   await chaos.line(/"fault"/);
@@ -145,7 +150,8 @@ it('chaos passes a defined machine, and catches a version of it that is not dete
   const readLastIndex = async () => (await own.leader()).lastIndex;
   const lastIndex = await readLastIndex();
 
-  const passed = await own.run('chaos', '--duration', '1');
+  // The first fault comes within 1.5 s.
+  const passed = await own.run('chaos', '--duration', '2');
   const failed = await own.run('chaos', '--duration', '1', '--machine', randomFile);
   const refused = await own.run('chaos', '--machine', 'kv');
 
