@@ -28,7 +28,8 @@ it('writes a backup and its report, and leaves its input unchanged', async () =>
   const cwd = createWreck();
   const before = readTree(join(cwd, 'data'));
   const args = ['--backup', BACKUP, 'data', '--json', './data/', '-o', 'out.db'];
-  const { stdout } = await raft(['log', 'salvage', ...args], { cwd });
+  const { code, stdout } = await raft(['log', 'salvage', ...args], { cwd });
+  expect(code).toBe(0);
   expect(JSON.parse(stdout)).toMatchObject({ revision: 36, complete: true, keys: { certain: 16 } });
   expect(readFileSync(join(cwd, 'out.db.report.ndjson'), 'utf8')).toBe(stdout);
   expect((await raft(['log', 'verify', 'out.db'], { cwd })).code).toBe(0);
@@ -104,7 +105,8 @@ it('calls no key certain if a restore lies between the backup and the log', asyn
   rmSync(join(cwd, 'restored/member/snap/db'));
   for (const backup of ['restored-from.db', 'abandoned.db']) {
     const args = ['restored', '--backup', backup, '--json', '-o', `from-${backup}`];
-    const { stdout } = await raft(['log', 'salvage', ...args], { cwd });
+    const { code, stdout } = await raft(['log', 'salvage', ...args], { cwd });
+    expect(code).toBe(65);
     const [summary, ...lines] = stdout
       .trim()
       .split('\n')

@@ -195,7 +195,7 @@ async function checkSalvage(trial: Trial): Promise<readonly string[]> {
   type Doubt = { key?: string; first?: number; last?: number | null };
   const args = ['salvage', 'copy', '--output', 'rescued.db', '--without-users'];
   const { code, rows } = await run<[Summary, ...Doubt[]]>(trial, args);
-  if (code !== 0) return [`salvage exits with ${code}`];
+  if (code !== (rows[0]?.complete === false ? 65 : 0)) return [`salvage exits with ${code}`];
   const [{ revision, complete, warnings }, ...doubts] = rows;
   const etcd = await createEtcd(trial.context);
   await restore(etcd, readFileSync(join(trial.cwd, 'rescued.db')));

@@ -50,7 +50,7 @@ it.for(DISASTERS)('etcd serves all data that is salvaged from $name', async ({ d
   await damage(etcd);
 
   const salvage = await raft(['log', 'salvage', 'data', ...flags, '--output', 'rescued.db'], { cwd: etcd.cwd });
-  expect(salvage.code, salvage.stderr).toBe(0);
+  expect(salvage.code, salvage.stderr).toBe(salvage.stdout.includes('The backup is complete') ? 0 : 65);
   await runScript(findCommands(salvage.stdout, /^Wrote rescued.db/), etcd);
   // Unlike the restore, this runs bbolt's consistency check on every page.
   await runScript('etcdutl snapshot status rescued.db', etcd);

@@ -59,7 +59,7 @@ export abstract class SalvageCommand extends BaseCommand {
       inputs.push(await findRemains(await getReadablePath(await resolveLogPath(name, undefined)), name, walDirectory));
     await throwIfUnwritable([output, names.report], paths.concat(walDirectory ?? []));
     const { salvage } = await import('../salvage/salvage.ts');
-    const { listReportLines, renderSalvage } = await import('./salvage-lines.ts');
+    const { isComplete, listReportLines, renderSalvage } = await import('./salvage-lines.ts');
     let bar: ProgressBar | undefined;
     const beginPhase = (label: string) => {
       bar?.clear();
@@ -72,6 +72,7 @@ export abstract class SalvageCommand extends BaseCommand {
     await writeReport(names.report, lines, output);
     if (this.jsonEnabled()) for (const line of lines) await this.writeResult(line, () => '');
     else this.print(renderSalvage(report, names, this.advise));
+    this.exitIfFailed(isComplete(report) ? undefined : 'damaged');
   }
 }
 

@@ -87,7 +87,7 @@ export function renderSalvage(report: SalvageReport, names: SalvageNames, render
   ];
 }
 
-function isComplete({ doubtfulKeys, lostRanges, authentication, ...report }: SalvageReport): boolean {
+export function isComplete({ doubtfulKeys, lostRanges, authentication, ...report }: SalvageReport): boolean {
   const hasAllUsers = authentication !== 'lost' && report.authenticationRevision === undefined;
   const problemCount = doubtfulKeys.length + lostRanges.length + report.usersWithoutPassword.length;
   const badFileCount = report.contradictedLogs.length + report.detachedLogs.length + report.damagedBackups.length;

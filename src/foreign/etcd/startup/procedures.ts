@@ -317,7 +317,8 @@ export function formatSalvage(
 ): readonly string[] {
   const output = [dataDirectory, ...quotedPaths].includes('.') ? '../rescued.db' : 'rescued.db';
   const command = `raft log salvage ${quotedPaths.join(' ')} --output ${output}`;
-  if (installation?.kind !== 'openshift') return [`${command} && BACKUP=$PWD/${output}`];
+  // An incomplete backup, which gives 65, is still the best that is left.
+  if (installation?.kind !== 'openshift') return [`${command} || [ $? = 65 ] && BACKUP=$PWD/${output}`];
   return [command, '# In a copy of a directory that cluster-backup.sh wrote, replace "snapshot_*.db" with that file.'];
 }
 

@@ -205,7 +205,7 @@ describe('a member with a damaged database', () => {
   it('is salvaged only after a rebuild and a replacement, and then restored from that file', async () => {
     await using root = await TempDir.make();
     const steps =
-      /rebuild its database.*Replace this one.*raft log salvage \S+ --output rescued.db && BACKUP=.*restore "\$\{BACKUP/s;
+      /rebuild its database.*Replace this one.*raft log salvage \S+ --output rescued.db \|\| \[ \$\? = 65 \] && BACKUP=.*restore "\$\{BACKUP/s;
     expect(await advise(root, 'kubernetes')).toMatch(steps);
   });
 
