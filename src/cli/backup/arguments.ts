@@ -12,7 +12,9 @@ import { parseDirectory } from '../flags/parse-values.ts';
 
 export const backupArgument = { backup: requiredArgument('The backup directory.', parseDirectory) };
 export const backupDestinationArgument = {
-  backup: requiredArgument('The backup directory.', (text) => parseDirectory(checkBackupDestination(text))),
+  backup: requiredArgument('The backup directory. Its parent must exist.', (text) =>
+    parseDirectory(checkBackupDestination(text)),
+  ),
 };
 
 const RETENTION_MS_MIN = 1_000;

@@ -51,7 +51,7 @@ export function describeBackupEvent(event: BackupEvent): string {
     case 'not-replayed':
       return `The entries are saved, but not verified by replay. ${escapeControlCharacters(event.reason)}${event.isKeepSuspended === true ? ' Until then, --keep is suspended, so the directory grows.' : ''}`;
     case 'waiting':
-      return `Waiting for the cluster: ${escapeControlCharacters(event.reason)}`;
+      return `Nothing has been saved since ${formatZonedTime(event.sinceMs)}. Waiting for the cluster: ${escapeControlCharacters(event.reason)}`;
     default:
       return assertNever(event, 'event');
   }

@@ -33,9 +33,10 @@ docs/guides/backup.md explains retention, exit codes, and how to copy a backup w
       helpValue: 'TIME',
       parse: async (text) => parseRetentionMs(text),
     })(),
-    once: Flags.boolean({ description: 'Exit when the backup has caught up.' }),
+    once: Flags.boolean({ description: 'Exit when the backup has caught up, with 3 if this run left a gap.' }),
     'max-outage': Flags.custom<number>({
-      description: 'Exit with 69 if the cluster is unavailable for this long. Default: keep waiting.',
+      description:
+        'Exit with 69 if the cluster is unavailable for this long. Default: keep waiting, and say so every 5 minutes.',
       helpValue: 'TIME',
       exclusive: ['once'],
       parse: async (text) => parseLongDurationMs(text, 1_000),

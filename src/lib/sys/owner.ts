@@ -56,6 +56,17 @@ async function makeDirectory(path: string, mode: number): Promise<void> {
   }
 }
 
+/** Creates a directory, but none of its parents. Returns false if it existed. */
+export async function ensureDirectory(path: string, mode: number = PRIVATE_DIRECTORY_MODE): Promise<boolean> {
+  try {
+    await makeDirectory(path, mode);
+    return true;
+  } catch (error) {
+    if (getSystemErrorCode(error) === 'EEXIST' && (await stat(path)).isDirectory()) return false;
+    throw error;
+  }
+}
+
 /**
  * Creates a directory and its missing parents. Returns the topmost one created, or undefined if the directory
  * existed. Avoids Node's recursive `mkdir`, which never returns if the kernel reports ENOENT although the parent
@@ -66,12 +77,9 @@ export async function makeDirectories(
   mode: number = PRIVATE_DIRECTORY_MODE,
 ): Promise<string | undefined> {
   try {
-    await makeDirectory(path, mode);
-    return path;
+    return (await ensureDirectory(path, mode)) ? path : undefined;
   } catch (error) {
-    const code = getSystemErrorCode(error);
-    if (code === 'EEXIST' && (await stat(path)).isDirectory()) return undefined;
-    if (code !== 'ENOENT' || dirname(path) === path) throw error;
+    if (getSystemErrorCode(error) !== 'ENOENT' || dirname(path) === path) throw error;
   }
   // As with `mkdir -p -m`, the mode does not apply to parents: other users may get directories of their own in them.
   const topmostCreated = await makeDirectories(dirname(path), PUBLIC_DIRECTORY_MODE);

@@ -6,8 +6,10 @@ export type BackupEvent =
   | { readonly type: 'gap'; readonly from: number; readonly to: number }
   /** Entries were saved, but cannot be replayed: the state machine's code is missing, or it or raft is too old. */
   | { readonly type: 'not-replayed'; readonly reason: string; readonly isKeepSuspended?: boolean }
-  // `waiting`: the cluster is unavailable. `damaged`: the latest state cannot be restored from the files.
-  | { readonly type: 'waiting' | 'snapshot-failed' | 'damaged'; readonly reason: string }
+  /** The cluster is unavailable, and this run has saved nothing since the time `sinceMs`. Repeated while that lasts. */
+  | { readonly type: 'waiting'; readonly reason: string; readonly sinceMs: number }
+  // `damaged`: the latest state cannot be restored from the files.
+  | { readonly type: 'snapshot-failed' | 'damaged'; readonly reason: string }
   // Announces the retention period when the backup starts.
   | { readonly type: 'keeping'; readonly keepMs: number }
   /** Old files were deleted. The backup now starts with the state at `index` and `timeMs`. */

@@ -40,6 +40,7 @@ export class BackupWriter {
   #idleResumePoint: ResumePoint | undefined;
   /** A marker file that is never deleted. If it disappears, the directory is no longer this backup. */
   #markerPath: string | undefined;
+  #hasLeftGap = false;
 
   constructor(dir: string, source: BackupSource, report: BackupReporter) {
     this.#dir = dir;
@@ -49,6 +50,11 @@ export class BackupWriter {
 
   get lastSavedIndex(): number {
     return this.#resumePoint?.index ?? 0;
+  }
+
+  /** Whether this writer has reported a gap. Those of earlier runs do not count. */
+  get hasLeftGap(): boolean {
+    return this.#hasLeftGap;
   }
 
   throwIfDirectoryGone(): void {
@@ -143,7 +149,10 @@ export class BackupWriter {
     const gapStartIndex =
       1 + [...entriesFiles, ...gaps].reduce((max, { last }) => Math.max(max, last), startMarkers.at(-1)?.index ?? 0);
     if (gapStartIndex <= index) await writeMarker(getGapMarkerPath(this.#dir, gapStartIndex, index));
-    if (gapStartIndex < index) this.#report({ type: 'gap', from: gapStartIndex, to: index - 1 });
+    if (gapStartIndex < index) {
+      this.#hasLeftGap = true;
+      this.#report({ type: 'gap', from: gapStartIndex, to: index - 1 });
+    }
     // Write the anchor (the file that stores the snapshot's tail) last. If the process is killed before this, the
     // next run takes another snapshot, so the gap is always recorded.
     if (tail.length > 0) await writeAnchor(this.#dir, index, tail);

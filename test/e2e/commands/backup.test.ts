@@ -118,12 +118,18 @@ it('a backup whose next entry is gone takes a snapshot, and shows the gap', asyn
     return (await fetch(`${url}/raft/log?from=5`, { method: 'HEAD' })).status === 410;
   });
 
-  expect(jsonLines((await cluster.run('backup', dir, '--once', '--json')).stdout)).toMatchObject([
+  const { code, stdout } = await cluster.run('backup', dir, '--once', '--json');
+  expect(code).toBe(3);
+  expect(jsonLines(stdout)).toMatchObject([
     { type: 'snapshot' },
     { type: 'gap' },
     { type: 'stopped' },
+    { error: { code: 'compacted' } },
   ]);
-  expect((await cluster.run('backup', dir, '--once')).stdout).not.toContain('missing');
+  expect(await cluster.run('backup', dir, '--once')).toMatchObject({
+    code: 0,
+    stdout: expect.not.stringContaining('missing'),
+  });
   expect((await raft(['backup', 'list', dir])).stdout).toMatch(/restorable.*\nMISSING.*\nrestorable/);
   expect((await raft(['backup', 'verify', dir])).code).toBe(0);
   expect((await raft(['snapshot', 'inspect', dir, '--index', '6'])).code).toBe(3);

@@ -1,8 +1,8 @@
 import { once } from 'node:events';
-import { cpSync, mkdirSync, readdirSync, renameSync, rmSync, utimesSync } from 'node:fs';
+import { cpSync, existsSync, mkdirSync, readdirSync, renameSync, rmSync, utimesSync } from 'node:fs';
 import { createServer, request } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { loadSnapshotArgument } from '../../../src/cli/backup/snapshot-argument.ts';
 import { Replay } from '../../../src/inspect/log/replay/replay.ts';
@@ -199,9 +199,12 @@ describe('a backup has one history', () => {
     expect(await backUp()).toBe('configuration');
     current = original;
 
-    expect(await backUp()).toBe('ok');
+    expect(await backUp()).toBe('compacted');
     expect(await verify()).toMatchObject({ ok: true, ranges: [{}, {}] });
     expect(await restoreKeys()).toBe('abc');
+    // Only the run that leaves a gap fails.
+    await put('d');
+    expect(await backUp()).toBe('ok');
   });
 
   it.each(['compacted', 'not-found'] as const)('and takes snapshots if the log is %s', async (code) => {
@@ -211,7 +214,7 @@ describe('a backup has one history', () => {
     expect(await backUp()).toBe('ok');
     await put('ab');
 
-    expect(await backUp()).toBe('ok');
+    expect(await backUp()).toBe('compacted');
     expect(await verify()).toMatchObject({ ok: true, ranges: [{}, {}] });
     expect(await restoreKeys()).toBe('ab');
   });
@@ -270,6 +273,46 @@ describe('a backup succeeds only if its last state can be restored', () => {
     removeFiles('.snapshot');
     expect(await stop()).toBe('unreachable');
   });
+});
+
+it('a backup creates its own directory, but no parents', async () => {
+  current = await start();
+  dir = join(dir, 'daily');
+  expect(await backUp()).toBe('cannot-create');
+  expect(existsSync(dirname(dir))).toBe(false);
+
+  mkdirSync(dirname(dir));
+  expect(await backUp()).toBe('ok');
+});
+
+it('a backup that is cut off says every five minutes since when it has saved nothing', async () => {
+  current = await start();
+  await follow();
+  await current.stop();
+  const stoppedAtMs = Date.now();
+  const listWaits = () => events.filter((event) => event.type === 'waiting');
+  let [skippedMs, requests] = [0, 0];
+  for (const clock of [Date, performance]) {
+    const read = clock.now.bind(clock);
+    const spy = vi.spyOn(clock, 'now').mockImplementation(() => read() + skippedMs);
+    onTestFinished(() => spy.mockRestore());
+  }
+  intercept = (path) => {
+    if (path === PATHS.status) requests++;
+  };
+
+  for (const [minutes, count] of [
+    [1, 1],
+    [4, 1],
+    [2, 2],
+    [5, 3],
+  ] as const) {
+    skippedMs += minutes * 60_000;
+    const before = requests;
+    await eventually('it has tried again', () => requests > before + 2 && listWaits().length >= count);
+    expect(listWaits()).toHaveLength(count);
+  }
+  for (const { sinceMs } of listWaits()) expect(Math.abs(sinceMs - stoppedAtMs)).toBeLessThan(30_000);
 });
 
 it('a backup deletes old history before it writes', async () => {
