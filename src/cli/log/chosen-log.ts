@@ -51,6 +51,8 @@ export interface OpenedLog extends ResolvedLog {
   readonly earlierRanges?: readonly LogLocation[];
   /** The index for the time in `--at`, if only the entries around it were staged. */
   readonly indexAtTime?: bigint | undefined;
+  /** Why results from this copy are unconfirmed, as sentences. */
+  readonly doubts?: readonly string[];
   /** Set if damage kept a part of the history from being staged. */
   readonly damage?: RaftError | undefined;
 }

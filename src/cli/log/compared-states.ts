@@ -4,6 +4,7 @@ import { existsSync } from 'node:fs';
 import type { KeySource } from '../../inspect/model/history.ts';
 import {
   type FindLog,
+  type MarkUnconfirmed,
   type Moment,
   type Note,
   openKeySources,
@@ -16,8 +17,6 @@ import { isDirectory } from './compared-logs.ts';
 import { getReadablePath } from './find-log.ts';
 
 export interface ComparedStates {
-  /** Why the comparison is unconfirmed, as sentences. */
-  readonly doubts: readonly string[];
   readonly names: readonly string[];
   readonly sources: readonly [KeySource, KeySource];
 }
@@ -35,6 +34,7 @@ export async function openComparedStates(
   args: readonly string[],
   findLog: FindLog,
   note: Note,
+  mark: MarkUnconfirmed,
 ): Promise<ComparedStates> {
   const [first, second] = args;
   if (first === undefined || second === undefined || args.length > 2)
@@ -43,7 +43,7 @@ export async function openComparedStates(
     ]);
   const open = async (moment: Moment) => await openSide(moment, await getReadablePath(moment.name), findLog);
   const [a, b] = [await open(parseMoment(first)), await open(parseMoment(second))];
-  return { names: [a.name, b.name], doubts: [...a.doubts, ...b.doubts], sources: await openKeySources(a, b, note) };
+  return { names: [a.name, b.name], sources: await openKeySources(a, b, note, mark) };
 }
 
 /** Counts the different directories that the arguments name. */

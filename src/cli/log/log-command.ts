@@ -1,9 +1,10 @@
+import { ExitError } from '@oclif/core/errors';
 import * as Flags from '@oclif/core/flags';
 import { describeBlankFile } from '../../inspect/log/blank-file.ts';
 import { createLogSource } from '../../inspect/log/create-source.ts';
 import type { DumpRow, InspectRow } from '../../inspect/log/entry/output-rows.ts';
 import { SecretMasker } from '../../inspect/log/entry/secrets.ts';
-import { findDamage } from '../../inspect/log/find-damage.ts';
+import { findDamage, formatDamageWarning, hasDamagedEntries } from '../../inspect/log/find-damage.ts';
 import {
   isPastCommitIndex,
   type KnownCommitIndex,
@@ -13,10 +14,11 @@ import {
 import { type LogLocation, openHistory } from '../../inspect/log/locate.ts';
 import type { DoubtBasis } from '../../inspect/model/history.ts';
 import { throwIfNotALog } from '../../inspect/open/require-log.ts';
-import { createUsageError, RaftError } from '../../lib/errors.ts';
+import { createUsageError, getExitCode, RaftError } from '../../lib/errors.ts';
 import { toJsonLine } from '../../lib/text/json-line.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
 import { BaseCommand } from '../base-command.ts';
+import { getRequestedExitCode } from '../failure.ts';
 import { explainFutureTime } from '../flags/future-time.ts';
 import { hasFlag } from '../flags/words.ts';
 import { addBackups } from './backup-flag.ts';
@@ -60,6 +62,23 @@ export abstract class LogCommand extends BaseCommand {
     if (server !== undefined) this.argv = ['--server', server, ...this.argv];
   }
 
+  /** A damaged source cannot prove that a key, a change or a match is absent. */
+  protected override catch(error: unknown): Promise<never> {
+    if (!this.isUnconfirmed || !(error instanceof RaftError) || error.code !== 'answered-no') return super.catch(error);
+    return super.catch(new RaftError('damaged', error.message, { suggestions: error.suggestions, cause: error }));
+  }
+
+  /** An unconfirmed result is printed in full, but a script must not take it for a yes or a no. */
+  protected override async finally(error: Error | undefined): Promise<void> {
+    const hasAnswered = error === undefined || getRequestedExitCode(error) === getExitCode('answered-no');
+    if (!this.isUnconfirmed || !hasAnswered) return await super.finally(error);
+    const exit = new ExitError(getExitCode('damaged'));
+    await super.finally(exit);
+    if (error !== undefined) throw exit;
+    // After an error, a slow reader would get only a few seconds for the rest of the result.
+    process.exitCode = exit.oclif.exit;
+  }
+
   /** Decides where the log of a command that reads a single one comes from. Pass the result to `openLog`. */
   protected async chooseLog(argument: string | undefined, use: LogUse): Promise<ChosenLog> {
     if (use.flags.server !== undefined)
@@ -76,7 +95,9 @@ export abstract class LogCommand extends BaseCommand {
       return await (find ? this.requireLog(name, flags.dir, find) : this.requirePast(name, flags));
     for (const flag of ['backup', 'wal-dir'] as const)
       if (flags[flag] !== undefined) throw createUsageError(`--${flag} works only with etcd.`);
-    return await stage();
+    const log = await stage();
+    this.markUnconfirmed(log.doubts);
+    return log;
   }
 
   /** Finds the log that an argument names. Throws `damaged` for a file that is not a log, and warns of a blank one. */
@@ -105,6 +126,12 @@ export abstract class LogCommand extends BaseCommand {
     }
   }
 
+  /** Call this if a read has passed over damage that its result depends on. A running server can show such signs too. */
+  protected async markIfDamaged(location: LogLocation): Promise<void> {
+    if (!this.isUnconfirmed && (await hasDamagedEntries(location)))
+      this.markUnconfirmed([formatDamageWarning(location)]);
+  }
+
   /** Warns of damage, unless a doubt has done so. The result may still be right, so it gets no mark. */
   protected async warnIfDamaged(location: LogLocation, isSuspect = false): Promise<void> {
     if (!this.isUnconfirmed) this.note(await findDamage(location, isSuspect));
@@ -114,7 +141,7 @@ export abstract class LogCommand extends BaseCommand {
     return this.#doubts.size > 0;
   }
 
-  /** Warns of each doubt once. From then on, each JSON object has `"unconfirmed": true`. */
+  /** Warns of each doubt once. From then on, each JSON object has `"unconfirmed": true`, and the exit code is 65. */
   protected markUnconfirmed(doubts: readonly string[] = []): void {
     for (const doubt of doubts) {
       if (!this.#doubts.has(doubt)) this.note(doubt);

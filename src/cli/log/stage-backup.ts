@@ -51,8 +51,14 @@ export async function stageBackup(dir: string, use: LogUse, note: (output: Outpu
       : (damage ?? createNotInBackupError(backup, `after index ${window.last}`));
   if (location === undefined || (replay === 'state' && missingEnd)) throw missingEnd;
   const lost = describeLostEntries(contents, stager.gaps);
-  const problems = [...errors.map(({ message }) => message), ...lost, ...describeMissingFiles(backup)];
-  if (problems.length > 0) note([...problems, `To check the backup: ${suggest('backup verify', [dir])}`]);
+  const missingFiles = describeMissingFiles(backup);
+  const problems = [...errors.map(({ message }) => message), ...lost, ...missingFiles];
+  if (problems.length > 0) problems.push(`To check the backup: ${suggest('backup verify', [dir])}`);
+  // A state is exact or an error, the viewer shows one range, and a gap that the backup has recorded is no damage.
+  const lacksEntries =
+    (replay === 'none' || replay === 'history') &&
+    (lost.length > 0 || missingEnd !== undefined || (missingFiles.length > 0 && stager.gaps.length > 0));
+  if (!lacksEntries) note(problems);
   const hasGaps = lost.length > 0 || contents.ranges[0]?.to.index !== contents.lastIndex;
   if (replay === 'on-demand' && hasGaps)
     note('The viewer shows one range at a time. To choose another, add --from, --to, --since or --until.');
@@ -62,6 +68,7 @@ export async function stageBackup(dir: string, use: LogUse, note: (output: Outpu
     writerStatus: 'none',
     earlierRanges: ranges.slice(0, -1),
     indexAtTime: flags.at instanceof Date ? BigInt(window.last) : undefined,
+    doubts: lacksEntries ? problems : [],
     damage: replay === 'history' ? (missingEnd ?? (lost.length > 0 ? damage : undefined)) : undefined,
   };
 }

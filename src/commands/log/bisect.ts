@@ -36,8 +36,8 @@ export class LogBisect extends LogCommand {
 
   static override description =
     prose`Replays the log, from the first entry or from a snapshot, and tests the condition after each entry. Reports
-the first entry that changes it from false to true. The exit code is 3 if there is no such entry. Safe to run on a live
-node.
+the first entry that changes it from false to true. The exit code is 3 if there is no such entry, and 65 if damage may
+hide it. Safe to run on a live node.
 
 The Common Expression Language (CEL) variables are "state" (a map of keys to values) and the entry's "index", "term",
 "kind", "op", "key" and "value". If the result depends on the value of a missing key, the condition is false. With
@@ -76,9 +76,11 @@ defineMachine.`;
     throwIfForeignLog(location, machine);
     const masker = this.createMasker(flags);
     const members = this.jsonEnabled() ? undefined : await loadMemberNames(location, flags.dir);
+    let lostAfter: bigint | undefined;
+    const onLoss = (index: bigint) => (lostAfter ??= index);
     const bisectRange = (range: LogLocation) =>
       withThroughputBar('Replaying', async ({ update }) => {
-        const options = { writerStatus, members, progress: await createLogProgress(range, update) };
+        const options = { writerStatus, members, onLoss, progress: await createLogProgress(range, update) };
         if (machine !== undefined) return await bisectMachineLog(range, flags.when, { ...options, machine });
         const condition = await compileBisectCondition(flags.when);
         const bisect = (await isLargeHistory(range)) ? bisectLargeLog : bisectLog;
@@ -86,6 +88,12 @@ defineMachine.`;
       });
     const result = await bisectRanges([...earlierRanges, location], bisectRange);
     await this.checkSources(location);
+    // The replay reads ahead, and damage after the first match does not change it.
+    if (
+      lostAfter !== undefined &&
+      (result.type === 'none' || result.row.type !== 'entry' || BigInt(result.row.index) > lostAfter)
+    )
+      await this.markIfDamaged(location);
     for (const gapNote of result.gaps) this.note(gapNote);
     if (result.type === 'none') throw damage ?? createNoMatchError(result, getIndexName(location));
     const { row, revision, changes, keys } = result;

@@ -70,7 +70,8 @@ export class LogBlame extends LogCommand {
   static override description =
     prose`Replays the log, from the first entry or from a snapshot. In raft's own logs, commands that changed nothing,
 such as a failed cas or a client's retry, are omitted. For etcd, Consul and Nomad, failed writes are listed with the
-reason. The exit code is 3 if no successful write to the key is found. Authors are shown if the log records them, as
+reason. The exit code is 3 if no successful write to the key is found, and 65 if damage may hide changes.
+Authors are shown if the log records them, as
 it does for clients with a certificate or token. Safe to run on a live node.`;
 
   static override examples = [
@@ -155,12 +156,15 @@ it does for clients with a certificate or token. Safe to run on a live node.`;
     const { target, flags, options, audit, commitIndex } = blame;
     return withThroughputBar('Replaying', async (bar) => {
       const printed = { hasChange: false, isSuspect: false, unnamedCount: 0, untimedCount: 0, lastIndex: 0n };
+      let hasLoss = false;
       const history = await readKeyHistory(createLogSource(range), target, {
         ...options,
         progress: await createLogProgress(range, bar.update),
         onDamage: () => (printed.isSuspect = true),
+        onLoss: () => (hasLoss = true),
       });
       await this.checkSources(range);
+      if (hasLoss) await this.markIfDamaged(range);
       this.#noteGaps(history, blame, beforeGap);
       const renderer = new KeyChangeRenderer(process.stdout.columns);
       for await (const change of history.changes) {

@@ -44,8 +44,8 @@ export class LogState extends LogCommand {
 
   static override description =
     prose`Replays the log, from the first entry or from a snapshot. For etcd, earlier states also come from its
-database and from --backup, and the exit code is 78 if the requested state cannot be determined. Nomad variables are
-named PATH or NAMESPACE/PATH. Safe to run on a live node.
+database and from --backup, and the exit code is 78 if the requested state cannot be determined. It is 65 if the state
+rests on damaged files, or if --undecodable finds an object. Nomad variables are named PATH or NAMESPACE/PATH. Safe to run on a live node.
 
 --json prints a header object, then one object per key. In the header, "committedThrough" is the last index known to
 be committed; later entries could still be replaced. The header also holds Nomad's jobs and tokens, under "objects".
@@ -120,7 +120,11 @@ defineMachine.`;
       throw (await loadForeign()).createUncheckedError(log.name, log.args);
     const check = flags.undecodable ? (await loadForeign()).checkObjects(matchingItems, keyring) : undefined;
     const selectedItems = check?.items ?? matchingItems;
-    if (flags.format === 'yaml') return await this.#writeYaml(selectedItems, flags, keyring);
+    const verdictError = check?.items.length ? 'damaged' : undefined;
+    if (flags.format === 'yaml') {
+      await this.#writeYaml(selectedItems, flags, keyring);
+      return this.exitIfFailed(verdictError);
+    }
     const selectedObjects = objects.filter(
       ({ name, namespace }) => !check && hasPrefix({ key: name, namespace }, prefix),
     );
@@ -148,6 +152,7 @@ defineMachine.`;
       this.note(`To see what else the backup contains: ${suggest('log stats', log.args)}`);
     this.noteMasked(masker);
     keyring?.throwIfEncrypted();
+    this.exitIfFailed(verdictError);
   }
 
   async #readKeys(log: ChosenLog, flags: StateFlags): Promise<KeyState & { readonly commitFields: object }> {
@@ -206,14 +211,13 @@ defineMachine.`;
     this.note(describeTimeFlags({ at }));
     const committedThrough = nodeCommitIndex ?? (await createLogSource(location).readCommitIndex());
     const commitIndex = await readKnownCommitIndex(location, committedThrough);
-    let isSuspect = false;
-    const onDamage = () => {
-      isSuspect = true;
-    };
+    let [isSuspect, hasLoss] = [false, false];
+    const signs = { onDamage: () => (isSuspect = true), onLoss: () => (hasLoss = true) };
     const state = await withThroughputBar('Replaying', async (bar) => {
       const progress = await createLogProgress(location, bar.update);
-      return await readState(location, { at: indexAtTime ?? at, writerStatus, onDamage, progress });
+      return await readState(location, { at: indexAtTime ?? at, writerStatus, ...signs, progress });
     }).finally(() => this.checkSources(location));
+    if (hasLoss) await this.markIfDamaged(location);
     await this.warnIfDamaged(location, isSuspect);
     this.note(state.note);
     if (typeof at === 'bigint' && state.index < at)

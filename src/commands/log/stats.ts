@@ -87,6 +87,7 @@ backup, counts rows by type or key prefix.`;
     if (space?.doubts) this.markUnconfirmed(space.doubts);
     // The log may contradict a database that looks sound by itself.
     else if (space?.isExact) await this.checkSources(location, 'database');
+    if (stats.problems > 0) await this.markIfDamaged(location);
     if (isUnfiltered) await this.warnIfDamaged(location);
     this.printResult({ ...stats, space: space ?? null }, () => {
       const statsText = renderLogStats(stats, process.stdout.columns);

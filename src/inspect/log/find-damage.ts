@@ -29,6 +29,13 @@ export async function findDamage(location: LogLocation, isSuspect = false): Prom
   }
 }
 
+/** Whether the log's own files have fatal damage. A torn or suspect tail is none, nor is damage beside the log. */
+export async function hasDamagedEntries(location: LogLocation): Promise<boolean> {
+  for await (const report of createLogSource(location).verify({ writerStatus: 'unknown' }))
+    if (!report.ok && !('snapshotOf' in report)) return true;
+  return false;
+}
+
 export function formatDamageWarning(location: LogLocation): string {
   return `${location.path} is damaged or incomplete. See ${suggest('log verify', listLogArguments(location))}.`;
 }

@@ -31,7 +31,7 @@ it('lists the entries on both sides of a gap, and names it', async () => {
   const { dir } = await createBackupWithGap();
   for (const command of [['dump'], ['export'], ['inspect'], ['blame', 'n']]) {
     const result = await log(...command, dir, '--json');
-    expect(listIndexes(result)).toEqual([2, 3, 4, 5, 9, 10, 11, 12]);
+    expect([result.code, listIndexes(result)]).toEqual([0, [2, 3, 4, 5, 9, 10, 11, 12]]);
     expect(result.stderr).toMatch(/covers index 1 \(.*\) to index 5 .*\n.*gap from index 6 to 8.\n.* to index 12 /);
     expect(result.stderr).not.toMatch(/damage|verify/);
   }
@@ -78,6 +78,7 @@ it('reports damage, and never passes off an older state as the latest', async ()
   rmSync(files[0]);
   const dump = await log('dump', dir);
   expect(listIndexes(dump)).toEqual([4, 5, 9, 10]);
+  expect(dump.code).toBe(65);
   expect(dump.stderr).toMatch(/is damaged.*11 to 12 had to be skipped.*file is missing.*raft backup verify/s);
   writeFileSync(getBackupSnapshotPath(dir, 1), 'junk');
   expect((await log('dump', dir)).stderr).toContain('1.snapshot is damaged');

@@ -16,8 +16,9 @@ function createFile(name: string, bytes: Uint8Array): string {
   return path;
 }
 
-async function expectWarning(...args: string[]): Promise<void> {
-  expect(await run(...args), args.join(' ')).toMatchObject({ code: 0, stderr: expect.stringContaining('is damaged') });
+/** The code is 65 if the result rests on the damage, and 0 if it does not. */
+async function expectWarning(code: 0 | 65, ...args: string[]): Promise<void> {
+  expect(await run(...args), args.join(' ')).toMatchObject({ code, stderr: expect.stringContaining('is damaged') });
 }
 
 it.each([
@@ -25,7 +26,8 @@ it.each([
   ['empty.db.gz', gzipSync('')],
 ])('%s does not pass as an empty log', async (name, bytes) => {
   const [path, log] = [createFile(name, bytes), createFile('new.log', Buffer.alloc(0))];
-  for (const args of [['state'], ['stats'], ['diff', log], ['diff', '--keys', log]]) await expectWarning(...args, path);
+  for (const args of [['state'], ['stats'], ['diff', log], ['diff', '--keys', log]])
+    await expectWarning(65, ...args, path);
   expect(await run('state', path, '--undecodable')).toMatchObject({ code: 65, stdout: '' });
 });
 
@@ -42,8 +44,8 @@ it('a compacted log without an intact snapshot is damaged', async () => {
   const node = join(cwd, '0.5.0-snapshots/node1');
   expect(await run('repair', node)).toMatchObject({ code: 0 });
   writeFileSync(join(node, 'snapshots', '00000000000000000001.snapshot'), Buffer.alloc(8192));
-  for (const command of ['repair', 'state', 'stats']) await expectWarning(command, node);
+  for (const command of ['repair', 'state', 'stats']) await expectWarning(0, command, node);
   for (const name of readdirSync(join(node, 'snapshots'))) writeFileSync(join(node, 'snapshots', name), '');
   expect(await run('repair', node)).toMatchObject({ code: 65, stdout: expect.stringContaining('node rejoin') });
-  await expectWarning('stats', node);
+  await expectWarning(0, 'stats', node);
 });

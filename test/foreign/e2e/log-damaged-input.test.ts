@@ -16,28 +16,32 @@ function copyDamaged(fixture: string, file: string, damage: (bytes: Buffer) => B
   return directory;
 }
 
-async function expectWarning(...args: string[]): Promise<void> {
-  expect(await run(...args), args.join(' ')).toMatchObject({ code: 0, stderr: expect.stringContaining('is damaged') });
+/** The code is 65 if the result rests on the damage, and 0 if it does not. */
+async function expectWarning(code: 0 | 65, ...args: string[]): Promise<void> {
+  expect(await run(...args), args.join(' ')).toMatchObject({ code, stderr: expect.stringContaining('is damaged') });
 }
 
 it.each([0, 17_000])('an etcd database cut to %i bytes is noticed, although the log has every key', async (length) => {
   const directory = copyDamaged('etcd/kubernetes', 'member/snap/db', cutTo(length));
-  for (const command of ['state', 'stats']) await expectWarning(command, directory);
+  await expectWarning(0, 'state', directory);
+  await expectWarning(length === 0 ? 0 : 65, 'stats', directory);
   expect(await run('state', directory, '--undecodable')).toMatchObject({ code: 65, stdout: '' });
 });
 
 it.each([
-  ['consul-kv', 'raft/snapshots/2-24-1798139973831/state.bin', zero],
-  ['vault/v1', 'vault.db', cutTo(28_000)],
-])('damage beside the log of %s gets a warning', async (fixture, file, damage) => {
+  ['consul-kv', 'raft/snapshots/2-24-1798139973831/state.bin', zero, 0],
+  ['vault/v1', 'vault.db', cutTo(28_000), 65],
+] as const)('damage beside the log of %s gets a warning', async (fixture, file, damage, statsCode) => {
   const [directory, intact] = [copyDamaged(fixture, file, damage), fixturePath(fixture)];
-  for (const args of [['state'], ['stats'], ['diff', intact], ['diff', '--keys', intact]])
-    await expectWarning(...args, directory);
+  for (const args of [['state'], ['diff', intact], ['diff', '--keys', intact]])
+    await expectWarning(0, ...args, directory);
+  // Its report includes the size of a database.
+  await expectWarning(statsCode, 'stats', directory);
 });
 
 it.each([
-  ['consul-kv', 'raft/raft.db', cutTo(28_000)],
-  ['etcd/kubernetes', 'member/wal/0000000000000000-0000000000000000.wal', cutTo(4000)],
-])('log state warns if a saved state hides the damaged log of %s', async (fixture, file, damage) => {
-  await expectWarning('state', copyDamaged(fixture, file, damage));
+  ['consul-kv', 'raft/raft.db', cutTo(28_000), 65],
+  ['etcd/kubernetes', 'member/wal/0000000000000000-0000000000000000.wal', cutTo(4000), 0],
+] as const)('log state warns if a saved state hides the damaged log of %s', async (fixture, file, damage, code) => {
+  await expectWarning(code, 'state', copyDamaged(fixture, file, damage));
 });

@@ -12,7 +12,8 @@ it.each([
 ])('log %s marks what it reads from a backup with a wrong hash', async (command, result) => {
   const [path, bytes] = [join(temporaryDirectory(), 'backup.db'), readFileSync(fixturePath('etcd/backup.db'))];
   writeFileSync(path, bytes.fill(0, bytes.length - 32));
-  const { stdout, stderr } = await raft(['log', command, path, '--json']);
+  const { code, stdout, stderr } = await raft(['log', command, path, '--json']);
+  expect(code).toBe(65);
   expect(jsonLines(stdout)[0]).toMatchObject({ ...result, unconfirmed: true });
   expect(stderr).toContain('its SHA-256 is wrong');
   expect(stderr).not.toContain('every change');

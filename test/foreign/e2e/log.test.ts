@@ -57,7 +57,7 @@ it.each([
 ])('raft log %s marks what it reads from a backup with a wrong hash', async (...args) => {
   const input = await readFile(fixturePath('etcd/backup.db'));
   const { code, stdout, stderr } = await raft(['log', ...args, '--json'], { input: input.fill(0, input.length - 8) });
-  expect(code).toBe(0);
+  expect(code).toBe(65);
   expect(stderr).toContain('may be wrong or incomplete: its SHA-256 is wrong');
   for (const line of stdout.trim().split('\n')) expect(JSON.parse(line)).toMatchObject({ unconfirmed: true });
 });

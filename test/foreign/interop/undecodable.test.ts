@@ -61,7 +61,8 @@ it('the command that verify prints lists the objects that the API server cannot 
   for (const source of ['backup.db', 'data']) {
     const verify = await raft(['log', 'verify', source], { cwd: etcd.cwd });
     const args = /cannot decode:\s+raft (.*)/.exec(verify.stdout)?.[1]?.split(' ') ?? [];
-    const { stdout } = await raft(args, { cwd: etcd.cwd });
+    const { code, stdout } = await raft(args, { cwd: etcd.cwd });
+    expect(code).toBe(65);
     expect(stdout.match(/^\S+(?= = .*Kubernetes cannot decode)/gm)).toEqual(expected);
   }
 });

@@ -99,10 +99,13 @@ export abstract class UndeleteCommand extends LogCommand {
       });
     this.note(describeTimeFlags({ since, until }));
     const members = await Promise.all((flags.member ?? []).map(locateMember));
-    const options = { members, etcdPrefix: flags['etcd-prefix'], decrypt: keyring?.decrypt };
+    let hasLoss = false;
+    const onLoss = () => (hasLoss = true);
+    const options = { members, etcdPrefix: flags['etcd-prefix'], decrypt: keyring?.decrypt, onLoss };
     const found = await withThroughputBar('Replaying', async ({ update }) =>
       findDeletions(location, request, { ...options, progress: await createLogProgress(location, update) }),
     ).finally(() => this.checkSources(location));
+    if (hasLoss) await this.markIfDamaged(location);
     const { history, selected, notes, unmatched } = found;
     for (const note of notes) this.note(note);
     if (selected.length === 0) await warnOfStarPrefix(flags.prefix);

@@ -2,7 +2,7 @@
 
 import { createLogSource } from '../../../inspect/log/create-source.ts';
 import type { LogLocation } from '../../../inspect/log/locate.ts';
-import type { LogProgress } from '../../../inspect/log/progress.ts';
+import type { ReplayReadOptions } from '../../../inspect/log/replay/log-replay.ts';
 import type { Decrypt } from '../../../inspect/model/foreign-replay.ts';
 import { openMember } from '../member.ts';
 import { keepOneCluster } from './one-cluster.ts';
@@ -11,20 +11,19 @@ import { explainUnusedMembers } from './other-members.ts';
 import { readOldVersions } from './overwritten.ts';
 import { listExistingKeys, listUnmatchedNames, readSelected, selectRanges, type UndeleteRequest } from './select.ts';
 
-interface FindOptions {
+interface FindOptions extends Pick<ReplayReadOptions, 'progress' | 'onLoss'> {
   readonly members: readonly LogLocation[];
   readonly etcdPrefix: string | undefined;
   readonly decrypt: Decrypt | undefined;
-  readonly progress: LogProgress | undefined;
 }
 
 export type FoundDeletions = Awaited<ReturnType<typeof findDeletions>>;
 
 /** Errors: `damaged`, `too-large`, `usage`. */
 export async function findDeletions(location: LogLocation, request: UndeleteRequest, options: FindOptions) {
-  const { members, etcdPrefix, decrypt, progress } = options;
+  const { members, etcdPrefix, decrypt, progress, onLoss } = options;
   const [source, member, otherMembers] = [createLogSource(location), openMember(location), members.map(openMember)];
-  const reader = await openDeletions(source, member, request, { progress, otherMembers, decrypt });
+  const reader = await openDeletions(source, member, request, { progress, onLoss, otherMembers, decrypt });
   const { history, selected, note } = keepOneCluster(await readSelected(reader, request), request, etcdPrefix);
   const notes = [history.note, note, members.length > 0 ? await explainUnusedMembers(member) : undefined];
   if (history.deletions.some((each) => each.isLeaseExpiry && !each.object && each.key.startsWith(request.prefix ?? '')))

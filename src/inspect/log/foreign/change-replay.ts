@@ -58,6 +58,7 @@ function applyAcrossGaps(options: ChangeReplay, starts: readonly SavedStateSourc
   let isFirstEntry = true;
   return applyEntries(location, {
     progress,
+    onLoss: options.onLoss,
     signal,
     async resume(point) {
       const base = await findBase(point);

@@ -20,7 +20,7 @@ import { createLogFiles } from './server-files.ts';
 export async function openStateReplay(
   location: LogLocation,
   format: ForeignFormat,
-  { at: target, needsValue, progress, onDamage }: Omit<StateRequest, 'goal'>,
+  { at: target, needsValue, progress, onDamage, onLoss }: Omit<StateRequest, 'goal'>,
   chosenPlan?: StatePlan,
 ): Promise<LogReplay<ForeignEffect>> {
   const estimate = target instanceof Date ? await findLastEntryByTime(location, target) : undefined;
@@ -46,6 +46,7 @@ export async function openStateReplay(
         progress?.(segmentItem);
         if (segmentItem.item.type === 'problem' && segmentItem.item.problem.fatal) onDamage?.();
       },
+      onLoss,
       resume,
       apply(_, frame, { path }) {
         assert(frame.index === appliedIndex + 1n, 'a state is never replayed across a gap');

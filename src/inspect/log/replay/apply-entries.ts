@@ -9,7 +9,7 @@ import type { LogLocation, SegmentFile, SegmentItem } from '../../model/log-form
 import { throwIfHeapIsFull } from '../foreign/bounded-memory.ts';
 import { readForeignBatches } from '../foreign/read.ts';
 import { TimeSlice } from '../index/time-slice.ts';
-import type { LogProgress } from '../progress.ts';
+import type { ReplayReadOptions } from './log-replay.ts';
 
 export interface ReplayBase {
   readonly replay: ForeignReplay;
@@ -27,12 +27,11 @@ export interface ResumePoint {
   readonly current: ReplayBase | undefined;
 }
 
-interface ReplayDriver {
+interface ReplayDriver extends Pick<ReplayReadOptions, 'progress' | 'onLoss'> {
   /** The entries to apply. Default: all. */
   readonly range?: { readonly after: bigint; readonly last: bigint | undefined };
   /** Puts each entry in a batch of its own, so that the consumer can stop at the state after it. */
   readonly isStepwise?: boolean;
-  readonly progress?: LogProgress | undefined;
   readonly signal?: AbortSignal | undefined;
   /** Called before each entry that does not continue an exact replay. Returns the replay to apply it to. */
   resume(point: ResumePoint): Promise<ReplayBase>;
@@ -40,11 +39,12 @@ interface ReplayDriver {
 }
 
 export async function* applyEntries(location: LogLocation, driver: ReplayDriver): AppliedBatches<SegmentItem> {
-  const { range, isStepwise, progress, signal } = driver;
+  const { range, isStepwise, progress, onLoss, signal } = driver;
   const timeSlice = new TimeSlice();
   let current: ReplayBase | undefined;
   let lastIndex = range?.after ?? 0n;
   let hadInitialData = false;
+  let isAfterDamage = false;
   const onInitialState = (isNonEmpty: boolean) => {
     hadInitialData = isNonEmpty;
   };
@@ -55,8 +55,12 @@ export async function* applyEntries(location: LogLocation, driver: ReplayDriver)
     for (const segmentItem of batch) {
       progress?.(segmentItem);
       const { item, segment } = segmentItem;
-      if (item.type === 'problem' && item.problem.fatal) current = undefined;
+      if (item.type === 'problem' && item.problem.fatal) {
+        [current, isAfterDamage] = [undefined, true];
+        if (range === undefined) onLoss?.(lastIndex);
+      }
       if (item.type === 'problem' || item.isOverwritten === true) continue;
+      isAfterDamage = false;
       const { frame } = item;
       const { index } = frame;
       if (range !== undefined && index <= lastIndex) continue;
@@ -79,4 +83,6 @@ export async function* applyEntries(location: LogLocation, driver: ReplayDriver)
     }
     yield entries;
   }
+  // In a range, `resume` sees each missing entry, except those at the end of the log.
+  if (isAfterDamage && range !== undefined && lastIndex !== range.last) onLoss?.(lastIndex);
 }

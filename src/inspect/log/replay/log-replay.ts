@@ -27,6 +27,8 @@ export interface ReplayReadOptions extends ReadOptions {
   readonly progress?: LogProgress | undefined;
   /** Called if a replay passes over a suspect tail or, for a foreign state, any damage or unreadable saved state. */
   readonly onDamage?: (() => void) | undefined;
+  /** Called if a foreign replay passes over damage that may hide entries that it needs. A native one throws. */
+  readonly onLoss?: ((afterIndex: bigint) => void) | undefined;
 }
 
 /** Requests the exact state after one entry. The replay may start at a snapshot, and fails if entries are missing. */

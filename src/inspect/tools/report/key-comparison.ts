@@ -6,7 +6,7 @@ import { pluralize } from '../../../lib/text/pluralize.ts';
 import { suggest } from '../../../lib/text/suggestion.ts';
 import { throwIfDifferentPrograms } from '../../log/cluster-id.ts';
 import { createLogSource } from '../../log/create-source.ts';
-import { findDamage } from '../../log/find-damage.ts';
+import { findDamage, formatDamageWarning, hasDamagedEntries } from '../../log/find-damage.ts';
 import { isRevisionLog, type LogLocation, openHistory } from '../../log/locate.ts';
 import { readStateAt } from '../../log/replay/read-state.ts';
 import type { KeySource, StoredRevisions } from '../../model/history.ts';
@@ -31,6 +31,9 @@ interface Side extends Moment {
 }
 
 export type FindLog = (name: string) => Promise<LogLocation>;
+/** Takes the reasons why a comparison is unconfirmed. A replay finds them before it yields its first key. */
+export type MarkUnconfirmed = (doubts: readonly string[]) => void;
+
 export type Note = (text: string | undefined) => void;
 
 export async function openSide(moment: Moment, path: string, findLog: FindLog): Promise<Side> {
@@ -50,7 +53,13 @@ export async function openSide(moment: Moment, path: string, findLog: FindLog): 
 }
 
 /** Two members of one cluster are opened at the newest moment that both have. Errors: `usage`. */
-export async function openKeySources(a: Side, b: Side, note: Note): Promise<readonly [KeySource, KeySource]> {
+export async function openKeySources(
+  a: Side,
+  b: Side,
+  note: Note,
+  mark: MarkUnconfirmed,
+): Promise<readonly [KeySource, KeySource]> {
+  mark([...a.doubts, ...b.doubts]);
   const hasRevisions = ({ log }: Side) => log !== undefined && openHistory(log) !== undefined;
   await throwIfDifferentPrograms([a, b].flatMap(({ log }) => log ?? []));
   if (hasRevisions(a) !== hasRevisions(b))
@@ -62,7 +71,7 @@ export async function openKeySources(a: Side, b: Side, note: Note): Promise<read
   ];
   const [oldKeys, newKeys] = [await findInDatabase(from), await findInDatabase(to)];
   // Both sides must be read in the same way, or their hashes would differ.
-  if (!oldKeys || !newKeys) return [createSideReplay(from, note), createSideReplay(to, note)];
+  if (!oldKeys || !newKeys) return [createSideReplay(from, note, mark), createSideReplay(to, note, mark)];
   for (const side of [a, b]) note(await findSideDamage(side));
   return [oldKeys, newKeys];
 }
@@ -107,22 +116,22 @@ async function findInDatabase({ database, log, revision }: Side): Promise<KeySou
   return hasState ? database.createSource(revision ?? database.revision) : undefined;
 }
 
-function createSideReplay(side: Side, note: Note): KeySource {
+function createSideReplay(side: Side, note: Note, mark: MarkUnconfirmed): KeySource {
   const { name, path, log, at, revision } = side;
-  let isSuspect = false;
-  const onDamage = () => {
-    isSuspect = true;
-  };
+  let [isSuspect, hasLoss] = [false, false];
+  const signs = { onDamage: () => (isSuspect = true), onLoss: () => (hasLoss = true) };
   return createReplaySource(async (needsValue, firstPass) => {
     // The second pass must see the same state as the first, even if the log has grown.
     const moment = firstPass ? { at: firstPass.index, revision: firstPass.revision } : { at, revision };
     const state = log
-      ? await readStateAt(log, { ...moment, needsValue, onDamage })
+      ? await readStateAt(log, { ...moment, needsValue, ...signs })
       : ((await (await loadForeign()).readStateFileKeys(path, needsValue, name)) as KeyState);
     if (firstPass !== undefined) return state;
     if (typeof at === 'bigint' && state.index < at)
       throw createUsageError(`${name}@${at} is after the last index, ${state.index}.`);
-    note(await findSideDamage(side, isSuspect));
+    mark(state.doubts ?? []);
+    if (log && hasLoss && (await hasDamagedEntries(log))) mark([formatDamageWarning(log)]);
+    else note(await findSideDamage(side, isSuspect));
     note(state.note);
     if (state.objects?.length) note(`Only the variables of ${name} are compared, not its jobs and tokens.`);
     return state;
