@@ -64,5 +64,5 @@ it("offers no recovery from another cluster's database, and warns before showing
   const [alone, state] = await Promise.all([diff('--alone', member), raft(['log', 'state', member])]);
   expect(alone).toMatchObject({ code: 65, stdout: expect.stringContaining('no member in common with its log') });
   expect(alone.stdout).not.toContain('etcdutl');
-  expect(state).toMatchObject({ code: 0, stderr: expect.stringContaining('are from different clusters') });
+  expect(state).toMatchObject({ code: 65, stderr: expect.stringContaining('are from different clusters') });
 });

@@ -20,7 +20,7 @@ function damageLog(offset: number): string {
   return dir;
 }
 
-it.each([
+it.each<[number, ...string[]]>([
   [EARLY, 'blame', 'config/item-1'],
   [EARLY, 'blame', 'config/item-21'],
   [EARLY, 'bisect', '--when', 'index == 100'],
