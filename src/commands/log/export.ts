@@ -97,6 +97,7 @@ pass a data directory or --committed.`;
       else await this.#writeOutput(exportAsText(location, format, counters, options), outputPath);
     });
     this.#reportCounts(location, counters);
+    if (counters.problems > 0) await this.markIfDamaged(location);
     noteUntimedEntries(selection, this.note);
     this.noteMasked(masker);
   }

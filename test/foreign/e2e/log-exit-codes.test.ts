@@ -39,6 +39,10 @@ it.each<[number, ...string[]]>([
   for (const line of jsonLines(stdout)) expect(line).toMatchObject({ unconfirmed: true });
 });
 
+it('log export exits with 65 if it has skipped damage', async () => {
+  expect(await raft(['log', 'export', damageLog(EARLY)])).toMatchObject({ code: 65 });
+});
+
 it.each([
   ['state', '--at', '20'],
   ['state', '--at', '28'],
