@@ -3,7 +3,7 @@ import { suggest } from '../lib/text/suggestion.ts';
 import { suggestFinishUpgrade } from '../lib/text/upgrade-advice.ts';
 import { getRequiredLevel } from '../machines/kv/kv-command.ts';
 import { getField, tryParseJsonBytes } from '../net/http/json.ts';
-import { LEVEL_MAX } from '../raft/model/level.ts';
+import { TOUCH_LEVEL } from '../raft/model/level.ts';
 
 /** Parses a key-value response. Throws `machine-error` if it is an error or from another state machine. */
 export function parseKvResponse(response: Uint8Array): unknown {
@@ -21,9 +21,10 @@ export function findKvErrorMessage(response: Uint8Array): string | undefined {
   return getField(json, 'ok') === false && typeof message === 'string' ? message : undefined;
 }
 
-/** A node of the last release does not know the newest feature level, and takes its commands for invalid ones. */
+/** A node that does not know a feature level takes the commands of that level for invalid ones. */
 export function throwIfNodesLackLevel(command: Uint8Array, response: unknown): void {
-  if (getField(getField(response, 'error'), 'code') !== 'bad-command' || getRequiredLevel(command) < LEVEL_MAX) return;
+  if (getField(getField(response, 'error'), 'code') !== 'bad-command' || getRequiredLevel(command) < TOUCH_LEVEL)
+    return;
   throw createOldNodesError();
 }
 

@@ -3,16 +3,16 @@ import { KvClient } from '../../src/client/kv-client.ts';
 import { KvMachine } from '../../src/machines/kv/kv-machine.ts';
 import { systemClock } from '../../src/raft/clock.ts';
 import { logIndex } from '../../src/raft/model/brands.ts';
-import { LEVEL_MAX } from '../../src/raft/model/level.ts';
+import { DEADLINE_LEVEL } from '../../src/raft/model/level.ts';
 
-/** A node of the last release takes a command of the newest level for an invalid one, and lets the store refuse it. */
+/** A node that supports only level 5 takes a command of level 6 for an invalid one, and lets the store refuse it. */
 class LastReleaseStore extends KvClient {
   readonly #machine = new KvMachine();
   #index = 0;
 
   async command(command: Uint8Array) {
     const index = logIndex(++this.#index);
-    return { index, response: this.#machine.apply(index, command, LEVEL_MAX - 1, Date.now()) };
+    return { index, response: this.#machine.apply(index, command, DEADLINE_LEVEL, Date.now()) };
   }
 
   async query(query: Uint8Array) {

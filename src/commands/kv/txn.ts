@@ -44,7 +44,7 @@ Condition and change flags can be repeated. If a key contains "=", pass the tran
 
   static override flags = {
     ...transactionFlags,
-    ttl: keyTtlFlag({ description: 'The TTL for every key that the transaction sets or touches.' }),
+    ttl: keyTtlFlag({ description: 'The TTL for every key that the transaction puts, touches or creates.' }),
     'keep-ttl': Flags.boolean({
       description:
         'Keep the deadline or lease of each key that is put. A missing key gets --ttl, and without that the exit code is 3.',

@@ -3,7 +3,7 @@
 // raises the level of a cluster for all later entries.
 
 /** The highest feature level that this version supports. CHANGELOG.md lists the level of each release. */
-export const LEVEL_MAX = 6;
+export const LEVEL_MAX = 7;
 
 /** The lowest feature level at which the key-value store supports `replace`. */
 export const REPLACE_LEVEL = 1;
@@ -28,3 +28,6 @@ export const DEADLINE_LEVEL = 5;
  * second, and at which an increment gives its TTL to a permanent counter.
  */
 export const TOUCH_LEVEL = 6;
+
+/** The lowest feature level at which a permanent counter ignores the TTL of the transaction around its increment. */
+export const COUNTER_TTL_LEVEL = 7;

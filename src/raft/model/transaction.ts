@@ -4,7 +4,7 @@ export interface Transaction {
   readonly conditions?: readonly Condition[];
   /** The writes, at most one for each key. */
   readonly changes: readonly Write[];
-  /** The TTL of each written key that has none of its own. */
+  /** The TTL of each written key that has none of its own. From feature level 7, it never applies to an existing counter. */
   readonly ttlMs?: number | undefined;
   /** Deletes the keys written by this transaction when the lease with this id expires or is revoked. */
   readonly lease?: number | undefined;

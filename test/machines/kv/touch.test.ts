@@ -5,7 +5,7 @@ import { HISTORY_CHANGES_MAX, LEASE_TTL_MS_MAX, LIST_ITEMS_MAX } from '../../../
 import { addTtlStart } from '../../../src/machines/kv/key-expiry.ts';
 import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { logIndex } from '../../../src/raft/model/brands.ts';
-import { DEADLINE_LEVEL, TOUCH_LEVEL } from '../../../src/raft/model/level.ts';
+import { COUNTER_TTL_LEVEL, DEADLINE_LEVEL, TOUCH_LEVEL } from '../../../src/raft/model/level.ts';
 
 const START_MS = 1_800_000_000_000;
 const encode = (request: object) => encodeUtf8(JSON.stringify(request));
@@ -171,7 +171,7 @@ describe('a counter', () => {
     ['an increment that its bound refuses', increment('n', { ttlMs: 2_000, max: 1 }), '1'],
     ['an increment in a transaction', txn(increment('n', { ttlMs: 2_000 })), '2'],
     ['a transaction around an increment', { ...txn(increment('n')), ttlMs: 2_000 }, '2'],
-  ])('that is permanent gets the TTL of %s, from level 6 on', (_, command, value) => {
+  ])('that is permanent gets the TTL of %s at level 6', (_, command, value) => {
     const [before, after] = [DEADLINE_LEVEL, TOUCH_LEVEL].map((level) => {
       const store = new Store();
       store.apply(put('n'));
@@ -180,6 +180,17 @@ describe('a counter', () => {
     });
     expect(before).toEqual({ value, index: Number(value) });
     expect(after).toEqual({ ...before, expiresAtMs: START_MS + 2_000, ttlMs: 2_000 });
+  });
+
+  it('that is permanent gets only the TTL of its own increment, from level 7 on', () => {
+    const store = new Store();
+    store.apply(txn(put('balance'), put('own'), put('alone')));
+    const changes = [put('marker'), increment('balance'), increment('own', { ttlMs: 70 }), increment('new')];
+    store.apply({ ...txn(...changes), ttlMs: 2_000 }, COUNTER_TTL_LEVEL);
+    store.apply(increment('alone', { ttlMs: 80 }), COUNTER_TTL_LEVEL);
+
+    expect(store.get('balance')).toEqual({ value: '2', index: 2 });
+    expect(['marker', 'own', 'new', 'alone'].map((key) => store.get(key).ttlMs)).toEqual([2_000, 70, 2_000, 80]);
   });
 
   it('keeps its deadline or lease, and is changed by no other refusal', () => {

@@ -4,7 +4,7 @@ import { TRANSACTION_ITEMS_MAX } from '../../../lib/limits.ts';
 import { isSparedKey } from '../../../lib/reserved-prefix.ts';
 import { formatUtcTime } from '../../../lib/sys/format-time.ts';
 import { quoteValue } from '../../../lib/text/quote.ts';
-import { DEADLINE_LEVEL, TOUCH_LEVEL } from '../../../raft/model/level.ts';
+import { COUNTER_TTL_LEVEL, DEADLINE_LEVEL, TOUCH_LEVEL } from '../../../raft/model/level.ts';
 import type { Increment, KeyLifetime, Touch, Write } from '../../../raft/model/transaction.ts';
 import { type CommandFields, hasOnlyFields, type ParseResult, rejectCommand, validateKey } from '../command-fields.ts';
 import { findDeadlineProblem, findTtlProblem, hasLifetime, isValidStart, START_TEXT } from '../key-lifetime.ts';
@@ -135,8 +135,8 @@ function needsDeadline(key: string, { table, level }: Pick<ApplyContext, 'table'
 }
 
 function planIncrement(increment: Increment, context: PlanContext): Step {
-  const { key, by = 1, max = Infinity, min = -Infinity, ttlMs = context.command.ttlMs } = increment;
-  const { table, level } = context;
+  const { key, by = 1, max = Infinity, min = -Infinity } = increment;
+  const { table, level, command } = context;
   const text = table.items.get(key)?.value;
   const current = Number(text ?? 0);
   const refuse = (code: KvProblem['code'], problem: string): Step => ({
@@ -148,6 +148,8 @@ function planIncrement(increment: Increment, context: PlanContext): Step {
   const result = current + by;
   if ((result > max && (by > 0 || level < TOUCH_LEVEL)) || (result < min && by < 0)) return { type: 'failed' };
   if (!Number.isSafeInteger(result)) return refuse('overflow', 'would leave the range of safe integers');
+  // A transaction's TTL may be meant for another key, such as the marker of a retry beside a balance.
+  const ttlMs = increment.ttlMs ?? (level < COUNTER_TTL_LEVEL ? command.ttlMs : undefined);
   const isKept = text !== undefined && (ttlMs === undefined || !needsDeadline(key, context));
   return { type: 'write', key, value: String(result), lifetime: isKept ? 'kept' : increment, result };
 }
