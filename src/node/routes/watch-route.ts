@@ -49,11 +49,8 @@ export async function handleWatch(
   heartbeats: HeartbeatCache = {},
 ): Promise<StreamedRouteResponse> {
   const startIndex = parseStartIndex(query);
-  // Whether the client accepts several changes with the same index. All but the last of them are marked `more`.
-  const together = query.get('together') === 'true';
   const watch = await service.watch(parseSelector(query), {
     signal,
-    together,
     members: query.get('members') === 'true',
     watchesMax: computeWatchLimit(),
     relay: query.get('relay') === 'true',

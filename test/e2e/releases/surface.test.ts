@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { compareSurfaces, currentSurface, readRecordedSurface } from './surface.ts';
 
 /** What this version removes on purpose. The changelog lists each. */
-const EXPECTED: readonly RegExp[] = [];
+const EXPECTED: readonly RegExp[] = [/(OpenWatchOptions|Server\.watch\(1\))\.together/];
 
 it('everything that programs could rely on in the last release is still there', async () => {
   const missing = compareSurfaces(readRecordedSurface(), await currentSurface());

@@ -175,17 +175,13 @@ describe('a key with a lease that nobody renews', () => {
   });
 });
 
-it('a watch gets the changes of a transaction together, or ends just before them', async () => {
+it('a watch gets the changes of a transaction together', async () => {
   for (const keys of [
     ['k/a', 'other'],
     ['k/b', 'k/c'],
   ])
     await result(ann.transaction({ changes: keys.map(put) }));
-  const open = (together: boolean) =>
-    serverOf(leader).watch({ type: 'prefix', prefix: 'k/' }, { from: logIndex(1), together });
+  const watch = await serverOf(leader).watch({ type: 'prefix', prefix: 'k/' }, { from: logIndex(1) });
 
-  expect((await (await open(true)).next())?.changes).toHaveLength(3);
-  const old = await open(false);
-  expect((await old.next())?.changes).toMatchObject([{ key: 'k/a' }]);
-  await expect(old.next()).rejects.toMatchObject({ code: 'unsupported' });
+  expect((await watch.next())?.changes).toHaveLength(3);
 });

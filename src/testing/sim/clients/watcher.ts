@@ -45,10 +45,7 @@ export class SimWatcher {
     const lastIndexAtStart = model.changes.at(-1)?.index ?? 0;
     const from = this.#seenThroughIndex === undefined ? {} : { from: logIndex(this.#seenThroughIndex + 1) };
     const selector = { type: 'prefix', prefix: this.#prefix } as const;
-    const watch = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, (server) =>
-      // With `together`, the watch also reports entries that change several keys, instead of failing at them.
-      server.watch(selector, { ...from, together: true }),
-    );
+    const watch = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, (server) => server.watch(selector, from));
     try {
       for (let pagesLeft = nextInteger(prng, 1, 15); pagesLeft > 0 && !stopSignal.aborted; pagesLeft--) {
         const update = await sendToNode(cluster, node, WATCH_IDLE_TIMEOUT_MS, () => watch.next());
