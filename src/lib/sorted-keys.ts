@@ -46,6 +46,18 @@ export class SortedKeys {
     }
   }
 
+  /** Counts the keys above `after` that start with `prefix`, as `after` must. It reads only the two outer chunks. */
+  countAfter(after: string, prefix: string): number {
+    const first = this.#findChunkIndex(after);
+    let count = 0;
+    for (let i = first, isLast = false; !isLast; i++) {
+      const keys = this.#chunks[i]?.keys ?? [];
+      isLast = this.#chunks[i + 1]?.lowerBound.startsWith(prefix) !== true;
+      count += (i === first || isLast ? keys.filter((key) => key > after && key.startsWith(prefix)) : keys).length;
+    }
+    return count;
+  }
+
   #findChunkIndex(key: string): number {
     let low = 1;
     let high = this.#chunks.length;

@@ -134,6 +134,34 @@ it('a list outlasts bursts that each take more than ten pages', async () => {
   expect(store.getQueryCount()).toBeGreaterThan(25);
 });
 
+/** A store that gets `countAppends(n)` new last keys before query `n`. */
+function createGrowingStore(countAppends: (count: number) => number) {
+  let appended = 0;
+  const store = createStore((count) => {
+    if (count > 200) throw new Error('The list does not end.');
+    for (let i = countAppends(count); i > 0; i--) store.apply(`put k/z${String(appended++).padStart(6, '0')} 1`);
+  });
+  return store;
+}
+
+it('a list fails if appends keep ahead of it, unless it has a limit or is not atomic', async () => {
+  const createFastStore = () => createGrowingStore((count) => (count < 36 ? 1_000 : 0));
+
+  await expect(readItems(createFastStore(), { prefix: 'k/' })).rejects.toMatchObject({ code: 'compacted' });
+  expect((await readItems(createFastStore(), { prefix: 'k/', limit: 35_000 })).items).toHaveLength(35_000);
+  expect((await readItems(createFastStore(), { prefix: 'k/', atomic: false })).items).toHaveLength(38_500);
+});
+
+it.each([
+  ['are a little slower than it', () => 930],
+  ['come in bursts', (count: number) => (count % 12 === 1 && count < 30 ? 13_000 : 0)],
+])('a list outlasts appends that %s', async (_, countAppends) => {
+  const store = createGrowingStore(countAppends);
+
+  expect((await readItems(store, { prefix: 'k/' })).items).toHaveLength(store.listItems().length);
+  expect(store.getQueryCount()).toBeGreaterThan(33);
+});
+
 it('a page from a node that is behind is read again', async () => {
   const [ahead, behind] = [createStore(() => {}), createStore(() => {})];
   ahead.apply('put k/4000 1');

@@ -26,6 +26,10 @@ describe('sorted keys', () => {
     expect([...keys.iterateFrom('')]).toEqual(all);
     expect([...keys.iterateFrom('key-99')]).toEqual(all.filter((key) => key >= 'key-99'));
     expect([...keys.iterateFrom('z')]).toEqual([]);
+    for (const prefix of ['', 'key-', 'key-3', 'key-31', 'key-3141', 'key-31415'])
+      expect(keys.countAfter('key-31415', prefix)).toBe(
+        all.filter((key) => key > 'key-31415' && key.startsWith(prefix)).length,
+      );
   });
 
   it('behave like a sorted list while they are added, removed and listed in any order', async () => {

@@ -61,7 +61,9 @@ export function queryPage(
   const changed = [...corrections.values()];
   // The reader must catch up before it gets more keys.
   if (Number.isFinite(next)) return { ok: true, items: [], more: true, index: next - 1, changed };
-  return { ...readPage(table, request, true), index, changed };
+  const page = readPage(table, request, true);
+  const last = page.more ? page.items.at(-1) : undefined;
+  return { ...page, index, changed, remaining: last && table.countKeysAfter(last.key, prefix) };
 }
 
 function countBytes({ key, value }: KvListChange): number {

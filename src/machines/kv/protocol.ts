@@ -145,13 +145,15 @@ interface ResponseFields {
     | { readonly replaced: false; readonly found: boolean; readonly value?: string; readonly index?: number };
   /**
    * Only a query gets `index`, that of the state which it has read. `changed` has the last change of each earlier key
-   * after `since`, and is null if this node does not know them.
+   * after `since`, and is null if this node does not know them. With `since`, `remaining` counts the keys that
+   * follow `items`.
    */
   readonly list: {
     readonly items: readonly KvListItem[];
     readonly more: boolean;
     readonly index?: number;
     readonly changed?: readonly KvListChange[] | null;
+    readonly remaining?: number | undefined;
   };
   /** `count` and `expiresAtMs` describe the key after the command, also if a bound has refused it. */
   readonly increment: { readonly count: number; readonly expiresAtMs?: number | undefined } & (
