@@ -26,7 +26,7 @@ export interface ClusterHistory {
   /** Whether the old data has another cluster's ID. */
   readonly isOtherCluster: boolean;
   /** Set if this cluster was recovered from that one. */
-  readonly recovery: Pick<Predecessor, 'lastIndex' | 'lastTerm'> | undefined;
+  readonly recovery: Pick<Predecessor, 'lastIndex' | 'lastTerm' | 'termStarts'> | undefined;
   readonly commitIndex: number;
   /** Fetches the leader's entry at `index`. Undefined if that fails. */
   fetchPage(index: number): Promise<Pick<StoredLogPage, 'entries' | 'lastIndex' | 'snapshots'> | undefined>;
@@ -45,6 +45,18 @@ export interface Comparison {
 type Fate = 'kept' | 'unknown' | 'unrelated' | 'missing';
 
 export async function compareHistory(old: OldHistory, cluster: ClusterHistory): Promise<Comparison> {
+  const { recovery } = cluster;
+  if (recovery?.termStarts === undefined) return await compareEntries(old, cluster);
+  // After a rollback, two leaders can have the same term. Their first entries differ, and so does all that follows.
+  const segments = await Array.fromAsync(old.segments);
+  const fork = recovery.termStarts.find(({ index, checksum }) =>
+    segments.some((entries) => entries.some((each) => each.index === index && each.checksum !== checksum)),
+  );
+  const lastIndex = fork === undefined ? recovery.lastIndex : fork.index - 1;
+  return await compareEntries({ ...old, segments }, { ...cluster, recovery: { ...recovery, lastIndex } });
+}
+
+async function compareEntries(old: OldHistory, cluster: ClusterHistory): Promise<Comparison> {
   const { snapshot, commitHint } = old;
   const commitIndex = Math.max(commitHint, snapshot?.index ?? 0);
   const { before, first, firstWrite, lastCommittedWrite } = await findSuspectTail(old, commitIndex, cluster);
@@ -94,6 +106,8 @@ function isSuspect(fate: Fate): boolean {
 async function findFate({ index, term, checksum }: Position, cluster: ClusterHistory): Promise<Fate> {
   const { recovery } = cluster;
   if (recovery && (index > recovery.lastIndex || term > recovery.lastTerm)) return 'missing';
+  const termStart = recovery?.termStarts?.findLast((each) => each.index <= index);
+  if (termStart !== undefined) return termStart.term === term ? 'kept' : 'missing';
   const page = await cluster.fetchPage(index);
   const entry = page?.entries.find((each) => each.index === index);
   if (entry && entry.term !== term) return 'missing';

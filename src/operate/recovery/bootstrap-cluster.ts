@@ -1,22 +1,37 @@
 import { join } from 'node:path';
 import { readBytes } from '../../inspect/log/log-file.ts';
 import { readLog } from '../../inspect/log/read-log.ts';
+import { Replay } from '../../inspect/log/replay/replay.ts';
 import { listSnapshotFiles, loadSnapshot } from '../../inspect/log/snapshot-file.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { APPEND_BYTES_MAX } from '../../lib/limits.ts';
+import { crc32 } from '../../logfmt/crc.ts';
 import { encodeSnapshot } from '../../logfmt/snapshot.ts';
 import { openDataDirectory, openDataDisk } from '../../node/data-directory.ts';
+import { readStartupSettings } from '../../node/startup-settings.ts';
 import { INDEX_ZERO, logIndex, term } from '../../raft/model/brands.ts';
-import { createConfiguration } from '../../raft/model/configuration.ts';
-import { type Entry, encodePayload } from '../../raft/model/entry.ts';
+import { type Configuration, createConfiguration } from '../../raft/model/configuration.ts';
+import { decodePayload, type Entry, encodePayload, getPayloadTime } from '../../raft/model/entry.ts';
 import { isDefinedName } from '../../raft/model/machine-name.ts';
-import type { SnapshotInfo } from '../../raft/model/snapshot.ts';
+import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
 import type { LogStore, OpenedStore } from '../../raft/ports.ts';
 import type { Disk } from '../../raft/storage/disk.ts';
 import { decodeHashFile, HASH_FILE_BYTES_MAX } from '../../raft/storage/hash-file.ts';
 import { HASHES_FILE } from '../../raft/storage/layout.ts';
-import { readPredecessor, savePredecessor } from '../../raft/storage/predecessor.ts';
+import { readPredecessor, savePredecessor, type TermStart } from '../../raft/storage/predecessor.ts';
 import { listKnownMembers, type Survivor } from './read-survivor.ts';
+
+/**
+ * Added to the last index by a recovery or a restore. Fencing tokens, lease ids and ETags are log indexes, and those
+ * that the old cluster issued later must not be reused.
+ */
+export const INDEX_JUMP = 2 ** 32;
+
+/** Added to the last term by a recovery, because the term is the fencing token of a leader's task. */
+const TERM_JUMP = 2 ** 20;
+
+/** The record of a recovery is part of each report of the node, so it has only the latest terms. */
+const RECORDED_TERMS_MAX = 16;
 
 export interface BootstrapOptions {
   /** A node's data directory that is left after a loss of quorum. It is only read. */
@@ -28,7 +43,7 @@ export interface BootstrapOptions {
   readonly clusterId: string;
 }
 
-/** Bootstraps a one-node cluster that commits the survivor's entire log. Throws `damaged` or a disk error. */
+/** Bootstraps a one-node cluster that commits the survivor's entire log. Throws the errors of `Replay` and the disk. */
 export async function bootstrapFromSurvivor({ survivor, disk, url, clusterId }: BootstrapOptions): Promise<void> {
   const { id, name, peers } = survivor.identity;
   const directoryOptions = {
@@ -42,23 +57,28 @@ export async function bootstrapFromSurvivor({ survivor, disk, url, clusterId }: 
   // Record the old initial members, so that the node still accepts the flags that it was first started with.
   const target = await openDataDirectory({ ...directoryOptions, isRestored: true }, peers);
   const { store, snapshots, self } = target;
+  let termStarts: readonly TermStart[] | undefined;
   try {
-    const newTerm = term(Number(survivor.lastTerm) + 1);
+    const newTerm = term(Number(survivor.lastTerm) + TERM_JUMP);
     await store.persist({
       hardState: { currentTerm: newTerm, votedFor: null, abstainThrough: INDEX_ZERO },
       entries: [],
     });
-    const snapshotIndex = await copySnapshot(survivor, { store, snapshots, clusterId });
-    await copyEntries(survivor, snapshotIndex, store);
-    if (survivor.machine !== undefined && isDefinedName(survivor.machine)) await copyResults(survivor, target);
     // Make this node the only voter. Its incarnation identifies the new data directory.
-    const voters = [{ id, url, incarnation: self.incarnation }];
-    const configurationPayload = encodePayload({
-      kind: 'configuration',
-      configuration: createConfiguration({ voters }),
-    });
-    const index = logIndex(Number(survivor.lastIndex) + 1);
-    await store.persist({ entries: [{ index, term: newTerm, command: configurationPayload }] });
+    const configuration = createConfiguration({ voters: [{ id, url, incarnation: self.incarnation }] });
+    let lastIndex = Number(survivor.lastIndex);
+    // Only the settings prove that the machine is the store: a user's machine can have its commands and snapshots.
+    if ((await readStartupSettings(survivor.directory))?.machine === 'kv') {
+      lastIndex += INDEX_JUMP;
+      const replayed = await replayStore(survivor, configuration);
+      await seedStoreWithSnapshot(target, { ...replayed.info, index: logIndex(lastIndex), clusterId }, replayed.state);
+      termStarts = replayed.termStarts;
+    } else {
+      await copyEntries(survivor, await copySnapshot(survivor, { store, snapshots, clusterId }), store);
+      if (survivor.machine !== undefined && isDefinedName(survivor.machine)) await copyResults(survivor, target);
+    }
+    const command = encodePayload({ kind: 'configuration', configuration });
+    await store.persist({ entries: [{ index: logIndex(lastIndex + 1), term: newTerm, command }] });
   } finally {
     await store.close();
   }
@@ -71,20 +91,55 @@ export async function bootstrapFromSurvivor({ survivor, disk, url, clusterId }: 
     successorId: clusterId,
     lastIndex: Number(survivor.lastIndex),
     lastTerm: Number(survivor.lastTerm),
+    termStarts,
     members: listKnownMembers(survivor).flatMap((member) =>
       member.url === null ? [] : { id: member.id, url: member.url },
     ),
   });
 }
 
-/** Returns the index of the copied snapshot, or 0 if the log needs none. */
-async function copySnapshot(
-  { name, snapshotPath }: Survivor,
-  target: Pick<OpenedStore, 'store' | 'snapshots'> & { readonly clusterId: string },
-): Promise<bigint> {
-  if (snapshotPath === undefined) return 0n;
+/** A log has no gaps, so the index can jump only in a snapshot. It keeps the sessions, leases and locks. */
+async function replayStore(survivor: Survivor, newConfiguration: Configuration) {
+  const snapshot = await loadStartSnapshot(survivor);
+  const replay = new Replay(snapshot, () => false);
+  const termStarts: TermStart[] = [];
+  let timeMs = snapshot?.info.timeMs ?? null;
+  for await (const { index, term: entryTerm, command } of readEntries(survivor, 0n)) {
+    if (entryTerm !== termStarts.at(-1)?.term) termStarts.push({ index, term: entryTerm, checksum: crc32(command) });
+    if (index < replay.nextIndex) continue;
+    if (index > replay.nextIndex) break;
+    replay.reserveFor(command);
+    replay.apply({ offset: 0, index: BigInt(index), term: BigInt(entryTerm), command });
+    const entryTimeMs = getPayloadTime(decodePayload(command));
+    if (entryTimeMs !== undefined) timeMs = Math.max(timeMs ?? 0, entryTimeMs);
+  }
+  if (replay.nextIndex <= survivor.lastIndex)
+    throw new RaftError('damaged', `The log of ${survivor.name} is damaged: it lacks entry ${replay.nextIndex}.`);
+  // The sessions of data format 1 cannot be saved until a leader's no-op has converted them.
+  const noop = encodePayload({ kind: 'noop', timeMs: Date.now() });
+  replay.apply({ offset: 0, index: replay.nextIndex, term: survivor.lastTerm, command: noop });
+  const configuration = survivor.configurations.at(-1) ?? { index: INDEX_ZERO, configuration: newConfiguration };
+  const info = { term: term(Math.max(1, Number(survivor.lastTerm))), timeMs, level: replay.level, configuration };
+  // A log that ends before its snapshot does not show where its last term ends.
+  const recorded = survivor.isBehindSnapshot ? undefined : termStarts.slice(-RECORDED_TERMS_MAX);
+  return { info, state: replay.serializeState(), termStarts: recorded };
+}
+
+/** Returns undefined if the log needs no snapshot. */
+async function loadStartSnapshot({ name, snapshotPath }: Survivor): Promise<Snapshot | undefined> {
+  if (snapshotPath === undefined) return undefined;
   const snapshot = await loadSnapshot(snapshotPath);
   if (snapshot === undefined) throw new RaftError('damaged', `The snapshot of ${name} is damaged.`);
+  return snapshot;
+}
+
+/** Returns the index of the copied snapshot, or 0 if the log needs none. */
+async function copySnapshot(
+  survivor: Survivor,
+  target: Pick<OpenedStore, 'store' | 'snapshots'> & { readonly clusterId: string },
+): Promise<bigint> {
+  const snapshot = await loadStartSnapshot(survivor);
+  if (snapshot === undefined) return 0n;
   await seedStoreWithSnapshot(target, { ...snapshot.info, clusterId: target.clusterId }, snapshot.state);
   return BigInt(snapshot.info.index);
 }
@@ -115,14 +170,22 @@ export async function seedStoreWithSnapshot(
   await store.persist({ snapshot: info, entries: [] });
 }
 
-async function copyEntries(
-  { location, name, lastIndex }: Survivor,
-  afterIndex: bigint,
-  store: LogStore,
-): Promise<void> {
-  if (location === undefined) return;
+async function copyEntries(survivor: Survivor, afterIndex: bigint, store: LogStore): Promise<void> {
   let entries: Entry[] = [];
   let batchBytes = 0;
+  for await (const entry of readEntries(survivor, afterIndex)) {
+    entries.push(entry);
+    batchBytes += entry.command.length;
+    if (batchBytes < APPEND_BYTES_MAX) continue;
+    await store.persist({ entries });
+    entries = [];
+    batchBytes = 0;
+  }
+  if (entries.length > 0) await store.persist({ entries });
+}
+
+async function* readEntries({ location, name, lastIndex }: Survivor, afterIndex: bigint): AsyncGenerator<Entry, void> {
+  if (location === undefined) return;
   for await (const { item } of readLog(location)) {
     if (item.type === 'problem') {
       if (!item.problem.fatal) continue;
@@ -131,12 +194,6 @@ async function copyEntries(
     const { index, term: entryTerm, command } = item.frame;
     if (index <= afterIndex || index > lastIndex) continue;
     // Copy the command: the frame (the log record) is a view of a buffer that is reused.
-    entries.push({ index: logIndex(Number(index)), term: term(Number(entryTerm)), command: command.slice() });
-    batchBytes += command.length;
-    if (batchBytes < APPEND_BYTES_MAX) continue;
-    await store.persist({ entries });
-    entries = [];
-    batchBytes = 0;
+    yield { index: logIndex(Number(index)), term: term(Number(entryTerm)), command: command.slice() };
   }
-  if (entries.length > 0) await store.persist({ entries });
 }

@@ -20,13 +20,7 @@ import { findFate } from '../../raft/storage/own-files.ts';
 import { findPendingReplacement, isBlankName } from '../../raft/storage/pending-replacement.ts';
 import { createStaging, finishReplacement, replaceNodeFiles } from '../../raft/storage/replace-files.ts';
 import { readIfIntact, replaceFile } from '../../raft/storage/small-file.ts';
-import { seedStoreWithSnapshot } from './bootstrap-cluster.ts';
-
-/**
- * Added to the snapshot's index on restore. Fencing tokens and ETags are log indexes, and those that the old cluster
- * issued after the snapshot must not be reused.
- */
-const RESTORE_INDEX_OFFSET = 2 ** 32;
+import { INDEX_JUMP, seedStoreWithSnapshot } from './bootstrap-cluster.ts';
 
 interface RestoredNode extends PeerAddress {
   readonly name: string;
@@ -72,7 +66,7 @@ export async function restoreNodes(options: RestoreOptions, directories = REAL_D
   const { snapshot, nodes } = options;
   const { info } = snapshot;
   if ((info.level ?? 0) > LEVEL_MAX) throw createOtherVersionError('Could not use the snapshot');
-  const index = logIndex(info.index + RESTORE_INDEX_OFFSET);
+  const index = logIndex(info.index + INDEX_JUMP);
   const state = buildRestoredState(snapshot.state, index);
   const targets = [];
   for (const node of nodes) targets.push({ node, disk: await directories.open(node.dataDir) });

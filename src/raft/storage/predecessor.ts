@@ -7,6 +7,14 @@ import type { Disk } from './disk.ts';
 import { PREDECESSOR_FILE } from './layout.ts';
 import { readIfIntact, replaceFile } from './small-file.ts';
 
+/** The first entry of a term that a log still had. */
+export interface TermStart {
+  readonly index: number;
+  readonly term: number;
+  /** The CRC-32 of the entry's command. */
+  readonly checksum: number;
+}
+
 export interface Predecessor {
   readonly clusterId: string;
   /** The clusters that were given up before, if this one had been recovered too. */
@@ -16,6 +24,8 @@ export interface Predecessor {
   /** The last entry that the recovery kept. */
   readonly lastIndex: number;
   readonly lastTerm: number;
+  /** Set if the recovery replaced the log by a snapshot. A node that rejoins compares its old data with these instead. */
+  readonly termStarts?: readonly TermStart[] | undefined;
   readonly members: readonly { readonly id: string; readonly url: string }[];
 }
 

@@ -25,6 +25,17 @@ const certain = (fromIndex: number) => ({ verdict: 'certain', fromIndex }) as co
 const possible = (fromIndex: number) => ({ verdict: 'possible', fromIndex }) as const;
 const OTHER = { isOtherCluster: true };
 const RECOVERED = { ...OTHER, recovery: { lastIndex: 2, lastTerm: 1 } };
+/** The recovery has replaced this log by a snapshot. */
+function recoverFrom(text: string): Partial<ClusterHistory> {
+  const { entries, lastIndex } = parseLog(text);
+  const termStarts = entries
+    .filter((entry, i) => entry.term !== entries[i - 1]?.term)
+    .map((entry) => ({ ...entry, checksum: crc32(entry.command) }));
+  const lastTerm = term(entries.at(-1)?.term ?? 0);
+  const snapshot = { index: logIndex(2 ** 32 + lastIndex), term: lastTerm, bytes: 0 };
+  const fetchPage = async () => ({ entries: [], lastIndex: snapshot.index, snapshots: [snapshot] });
+  return { ...OTHER, recovery: { lastIndex, lastTerm, termStarts }, fetchPage };
+}
 const SILENT = { fetchPage: async () => undefined };
 
 it.each<[string, old: string, commitHint: number, leader: string, Partial<ClusterHistory>, Comparison]>([
@@ -48,6 +59,9 @@ it.each<[string, old: string, commitHint: number, leader: string, Partial<Cluste
   ['recovered with every write', '1 1a 2', 3, '1 1a 2 2x]', RECOVERED, NONE],
   ['recovered from a node that was behind', '1 1a 2 2b', 4, '1 1a 2 2x 2y]', RECOVERED, certain(4)],
   ['the same with a late commit hint', '1 1a 1b', 2, '1 1a 2', RECOVERED, possible(3)],
+  ['recovered into a snapshot, and a term behind', '1 1a', 2, '1', recoverFrom('1 1a 2 2b'), NONE],
+  ['the same with a lost write', '1 1a 1b', 3, '1', recoverFrom('1 1a 2 2b'), certain(3)],
+  ['the same with a reused term', '1 2a 2b', 3, '1', recoverFrom('1 2x 2y 2z'), certain(2)],
   ['recovered, without the record', '1 1a', 2, '1 1a 2', OTHER, NONE],
   ['unrelated', '1a 1b', 2, '1x 1y 1z', OTHER, certain(1)],
   ['unrelated, and compacted', '1 1a', 2, '1 1x 1y]', OTHER, possible(2)],

@@ -6,6 +6,7 @@ import { beforeEach, describe, expect, it } from 'vitest';
 import { requirePresent } from '../../../src/lib/assert.ts';
 import { concatBytes, encodeUtf8 } from '../../../src/lib/bytes.ts';
 import { toRaftError } from '../../../src/lib/errors.ts';
+import { encodeCheckedJson } from '../../../src/logfmt/json-file.ts';
 import { KvMachine } from '../../../src/machines/kv/kv-machine.ts';
 import { toMachine } from '../../../src/machines/to-machine.ts';
 import { bootstrapFromSurvivor, seedStoreWithSnapshot } from '../../../src/operate/recovery/bootstrap-cluster.ts';
@@ -42,7 +43,7 @@ const SNAPSHOT = {
 };
 
 const OLD = 'cluster-a, snapshot 7, log to 12';
-const RECOVERED = 'recovered, snapshot 7, log to 13';
+const RECOVERED = `recovered, snapshot ${2 ** 32 + 12}, log to ${2 ** 32 + 13}`;
 const RESTORED = expect.stringContaining(`, snapshot ${2 ** 32 + 7}, log to ${2 ** 32 + 7}`);
 /** `start` names no cluster, which only a directory that passes for empty needs. */
 const EMPTY = 'empty';
@@ -68,6 +69,7 @@ beforeEach(async () => {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     writeFileSync(join(directory, path), bytes);
   }
+  writeFileSync(join(directory, 'startup.json'), encodeCheckedJson({ machine: 'kv' }));
   survivor = await readSurvivor('node', directory);
 });
 
