@@ -1,5 +1,5 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { defineMachine, startNode } from '../../src/index.ts';
+import { createClient, defineMachine, startNode } from '../../src/index.ts';
 import { eventually } from '../support/eventually.ts';
 import { defineHolds } from '../support/holds.ts';
 import { seatsV1, seatsV2 } from '../support/seats.ts';
@@ -35,6 +35,24 @@ it('a node refuses a call whose input the schema would change', async () => {
 
   expect(await node.commands.buy(1, PATIENT)).toBe(1);
   await expect(node.commands.buy(1.5, PATIENT)).rejects.toThrow('a schema may only validate');
+});
+
+it('a query that throws gets 422 over HTTP, and the client still gets its response', async () => {
+  const fail = (): never => {
+    throw new Error('no such seat');
+  };
+  const machine = defineMachine({ name: 'seats', state: () => ({}), commands: { fail }, queries: { find: fail } });
+  const node = await startNode({ ...createOptions().options, machine });
+  onTestFinished(() => node.stop());
+  const client = createClient({ servers: node.url });
+  onTestFinished(() => client.close());
+  await expect(node.queries.find(undefined, PATIENT)).rejects.toThrow('no such seat');
+
+  for (const consistency of ['linearizable', 'stale'] as const) {
+    const response = await fetch(`${node.url}/raft/query?consistency=${consistency}`, { method: 'POST', body: 'find' });
+    const bytes = Buffer.from(await client.query('find', { ...PATIENT, consistency }));
+    expect([response.status, await response.text()]).toEqual([422, bytes.toString()]);
+  }
 });
 
 it('a restarted node meets the deadline of its previous run', async () => {

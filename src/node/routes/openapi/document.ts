@@ -88,7 +88,7 @@ function buildResponsesObject(operation: Operation): unknown {
       ...(responseHeaders && { headers: buildHeadersObject(responseHeaders) }),
       content: response,
     },
-    ...(rejection && { 422: { description: 'The state machine has rejected the command.', content: rejection } }),
+    ...(rejection && { 422: { description: 'The state machine has rejected the request.', content: rejection } }),
     ...Object.fromEntries(
       Object.entries(descriptionsByStatus).map(([status, description]) => [
         status,

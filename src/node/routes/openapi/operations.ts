@@ -17,7 +17,7 @@ export interface Operation {
   /** The body of the 200 response. */
   readonly response: BodySchemas;
   readonly responseHeaders?: readonly string[];
-  /** The body of a 422 response, with which the state machine rejects a command. */
+  /** The body of a 422 response, with which the state machine rejects a command or a query. */
   readonly rejection?: BodySchemas;
   /** The error codes that a client should expect. Each code determines its HTTP status. */
   readonly errors: readonly RaftErrorCode[];
@@ -243,6 +243,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     parameters: [CONSISTENCY_PARAMETER, ...READER_PARAMETERS],
     body: { ...MACHINE_CONTENT, ...toJsonContent(QUERY_SCHEMA) },
     response: MACHINE_RESPONSE,
+    rejection: toJsonContent(schemas.thrownResponse),
     errors: [...READ_ERRORS, 'too-large'],
   },
   'POST /raft/batch/commands': {
@@ -278,7 +279,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       ),
       defineQueryParameter(
         'together',
-        'Set to `true` to accept several changes with the same index. All but the last have the field `more`.',
+        'Has no effect. A node of 0.15.0 needs `true` to send several changes with the same index.',
       ),
     ],
     response: toNdjsonContent(schemas.watchLine),
