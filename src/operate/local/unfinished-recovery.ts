@@ -19,7 +19,7 @@ export async function findUnfinishedRecovery(
   const isMarked = (await readPendingReplacement(node.dataDir))?.cause.type === 'recovery';
   if (!isMarked) {
     if ((await readNodeIdentity(node.dataDir))?.clusterId !== unfinished.clusterId) return undefined;
-    const isUsable = ({ damage }: Survivor) => damage === undefined;
+    const isUsable = ({ damage, isBehindSnapshot }: Survivor) => damage === undefined && !isBehindSnapshot;
     if (readsLog && !(await readSurvivor(node.name, node.dataDir).then(isUsable, () => false))) return undefined;
   }
   const generations = await readGenerations(cluster, unfinished);
