@@ -10,7 +10,7 @@ import { encodeSnapshot } from '../../logfmt/snapshot.ts';
 import { openDataDirectory, openDataDisk } from '../../node/data-directory.ts';
 import { readStartupSettings } from '../../node/startup-settings.ts';
 import { INDEX_ZERO, logIndex, term } from '../../raft/model/brands.ts';
-import { type Configuration, createConfiguration } from '../../raft/model/configuration.ts';
+import { createConfiguration } from '../../raft/model/configuration.ts';
 import { decodePayload, type Entry, encodePayload, getPayloadTime } from '../../raft/model/entry.ts';
 import { isDefinedName } from '../../raft/model/machine-name.ts';
 import type { Snapshot, SnapshotInfo } from '../../raft/model/snapshot.ts';
@@ -70,7 +70,7 @@ export async function bootstrapFromSurvivor({ survivor, disk, url, clusterId }: 
     // Only the settings prove that the machine is the store: a user's machine can have its commands and snapshots.
     if ((await readStartupSettings(survivor.directory))?.machine === 'kv') {
       lastIndex += INDEX_JUMP;
-      const replayed = await replayStore(survivor, configuration);
+      const replayed = await replayStore(survivor);
       await seedStoreWithSnapshot(target, { ...replayed.info, index: logIndex(lastIndex), clusterId }, replayed.state);
       termStarts = replayed.termStarts;
     } else {
@@ -99,7 +99,7 @@ export async function bootstrapFromSurvivor({ survivor, disk, url, clusterId }: 
 }
 
 /** A log has no gaps, so the index can jump only in a snapshot. It keeps the sessions, leases and locks. */
-async function replayStore(survivor: Survivor, newConfiguration: Configuration) {
+async function replayStore(survivor: Survivor) {
   const snapshot = await loadStartSnapshot(survivor);
   const replay = new Replay(snapshot, () => false);
   const termStarts: TermStart[] = [];
@@ -118,7 +118,11 @@ async function replayStore(survivor: Survivor, newConfiguration: Configuration) 
   // The sessions of data format 1 cannot be saved until a leader's no-op has converted them.
   const noop = encodePayload({ kind: 'noop', timeMs: Date.now() });
   replay.apply({ offset: 0, index: replay.nextIndex, term: survivor.lastTerm, command: noop });
-  const configuration = survivor.configurations.at(-1) ?? { index: INDEX_ZERO, configuration: newConfiguration };
+  const voters = survivor.identity.peers.map(({ id, url }) => ({ id, url: url ?? null, incarnation: null }));
+  const configuration = survivor.configurations.at(-1) ?? {
+    index: INDEX_ZERO,
+    configuration: createConfiguration({ voters }),
+  };
   const info = { term: term(Math.max(1, Number(survivor.lastTerm))), timeMs, level: replay.level, configuration };
   // A log that ends before its snapshot does not show where its last term ends.
   const recorded = survivor.isBehindSnapshot ? undefined : termStarts.slice(-RECORDED_TERMS_MAX);
