@@ -2,6 +2,7 @@
 // them, `--force` must still recover from the chosen survivor, so nothing here throws.
 
 import { toRaftError } from '../../lib/errors.ts';
+import { INDEX_JUMP } from './bootstrap-cluster.ts';
 import { readPredecessorIn, type Survivor } from './read-survivor.ts';
 import { type LeftOutDirectory, type NamedDirectory, readSurvivors } from './read-survivors.ts';
 
@@ -35,8 +36,9 @@ async function findComparableEnd(other: Survivor, chosen: Survivor): Promise<Lef
   if (ours?.clusterId === other.identity.clusterId)
     return other.lastTerm <= ours.lastTerm && other.lastIndex <= ours.lastIndex ? other : 'unknown';
   const theirs = await readPredecessorIn(other.directory);
-  // A recovery appends one configuration entry.
-  return theirs?.clusterId === chosen.identity.clusterId && other.lastIndex === BigInt(theirs.lastIndex + 1)
+  if (theirs?.clusterId !== chosen.identity.clusterId) return 'unknown';
+  // A recovery appends one configuration entry, with or without a jump of the index.
+  return [1, INDEX_JUMP + 1].includes(Number(other.lastIndex) - theirs.lastIndex)
     ? { lastIndex: BigInt(theirs.lastIndex), lastTerm: BigInt(theirs.lastTerm) }
     : 'unknown';
 }
