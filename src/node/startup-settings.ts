@@ -26,6 +26,8 @@ export interface StartupSettings {
   readonly join?: JoinOptions | undefined;
   /** Set once a join as a learner is finished, so that `--auto-join` does not take it for an interrupted one. */
   readonly hasJoinedAsLearner?: true | undefined;
+  /** Set if the last start ran the key-value store's own rules. A subclass with others has the same `machine`. */
+  readonly hasStoreRules?: true | undefined;
   /** Default: no TLS and no access control. */
   readonly tls?: NodeTlsSettings | undefined;
   /** Whether other hosts may connect without TLS (`--insecure`). Saved only so that a restart needs no flag. */
@@ -43,7 +45,7 @@ export interface StartupSettings {
 
 /** Use with `satisfies` wherever settings are copied one by one, so that the compiler asks for the optional ones too. */
 export type EverySetting<Except extends keyof StartupSettings = never, Value = unknown> = Record<
-  Exclude<keyof StartupSettings, 'hasJoinedAsLearner' | Except>,
+  Exclude<keyof StartupSettings, 'hasJoinedAsLearner' | 'hasStoreRules' | Except>,
   Value
 >;
 

@@ -6,7 +6,7 @@ import type { MachineHost, MachineService } from '../../raft/machine-service.ts'
 import type { LogIndex } from '../../raft/model/brands.ts';
 import { WrongMachineError } from '../../raft/model/machine-name.ts';
 import { createHashCheck, type StateCheck, type StateCheckDeps } from '../../raft/state-check.ts';
-import type { ChangeHistory } from '../../raft/state-machine.ts';
+import type { ChangeHistory, StateMachine } from '../../raft/state-machine.ts';
 import { type GuardedNode, PlainAdapter, tryCopyState } from '../plain/plain-adapter.ts';
 import { ESTIMATE_RESPONSE, KvMachine, TAKE_SHORT_CALL } from './kv-machine.ts';
 import { createKvService } from './kv-service.ts';
@@ -118,6 +118,11 @@ export class StoreAdapter implements Machine {
   #overrides(method: keyof KvMachine): boolean {
     return this.#store[method] !== KvMachine.prototype[method];
   }
+}
+
+/** Whether the unchanged store would make the same state of this machine's log and snapshots. */
+export function hasStoreRules(machine: StateMachine): boolean {
+  return (['apply', 'snapshot', 'restore'] as const).every((method) => machine[method] === KvMachine.prototype[method]);
 }
 
 /** An override may only pass the store's snapshot on, for example to log it. */

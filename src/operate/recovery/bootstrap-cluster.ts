@@ -68,7 +68,7 @@ export async function bootstrapFromSurvivor({ survivor, disk, url, clusterId }: 
     const configuration = createConfiguration({ voters: [{ id, url, incarnation: self.incarnation }] });
     let lastIndex = Number(survivor.lastIndex);
     // Only the settings prove that the machine is the store: a user's machine can have its commands and snapshots.
-    if ((await readStartupSettings(survivor.directory))?.machine === 'kv') {
+    if ((await readStartupSettings(survivor.directory))?.hasStoreRules === true) {
       lastIndex += INDEX_JUMP;
       const replayed = await replayStore(survivor);
       await seedStoreWithSnapshot(target, { ...replayed.info, index: logIndex(lastIndex), clusterId }, replayed.state);

@@ -1,10 +1,29 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { startNode } from '../../../src/index.ts';
+import { KvMachine, startNode } from '../../../src/index.ts';
 import { readPredecessorIn, readSurvivor } from '../../../src/operate/recovery/read-survivor.ts';
 import { recoverNode } from '../../../src/operate/recovery/recover-node.ts';
 import { temporaryDirectory } from '../../support/temporary-directory.ts';
 
 const PATIENT = { timeoutMs: 60_000 };
+
+it('a recovery keeps what a subclass of the store has made of its own commands', async () => {
+  class Shouting extends KvMachine {
+    override apply(...[index, command, ...rest]: Parameters<KvMachine['apply']>) {
+      return super.apply(index, Buffer.from(Buffer.from(command).toString().replace('hello', 'HELLO')), ...rest);
+    }
+  }
+  const options = { dataDir: temporaryDirectory(), listen: '127.0.0.1:0' };
+  await (await startNode(options)).stop();
+  await using before = await startNode({ ...options, machine: () => new Shouting() });
+  await before.client.put('greeting', 'hello', PATIENT);
+  await before.stop();
+
+  const survivor = await readSurvivor('node', options.dataDir);
+  await recoverNode(survivor, 'recovered', String(survivor.lastIndex));
+
+  await using after = await startNode({ ...options, machine: () => new Shouting() });
+  expect(await after.client.get('greeting', PATIENT)).toBe('HELLO');
+});
 
 it('a recovery keeps keys and locks, and reuses no fencing token or lease id', async () => {
   const options = { dataDir: temporaryDirectory(), listen: '127.0.0.1:0' };

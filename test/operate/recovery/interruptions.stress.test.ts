@@ -69,7 +69,7 @@ beforeEach(async () => {
     mkdirSync(dirname(join(directory, path)), { recursive: true });
     writeFileSync(join(directory, path), bytes);
   }
-  writeFileSync(join(directory, 'startup.json'), encodeCheckedJson({ machine: 'kv' }));
+  writeFileSync(join(directory, 'startup.json'), encodeCheckedJson({ machine: 'kv', hasStoreRules: true }));
   survivor = await readSurvivor('node', directory);
 });
 
