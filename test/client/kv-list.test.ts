@@ -162,6 +162,13 @@ it.each([
   expect(store.getQueryCount()).toBeGreaterThan(33);
 });
 
+it('a list outlasts appends while it reads large values', async () => {
+  const store = createGrowingStore((count) => (count > 0 && count < 70 ? 100 : 0));
+  for (let i = 0; i < 60; i++) store.apply(`put k/a${i} ${'x'.repeat(0.6 * LIST_BYTES_MAX)}`);
+
+  expect((await readItems(store, { prefix: 'k/' })).items.length).toBeGreaterThan(8_000);
+});
+
 it('a page from a node that is behind is read again', async () => {
   const [ahead, behind] = [createStore(() => {}), createStore(() => {})];
   ahead.apply('put k/4000 1');
