@@ -16,6 +16,9 @@ import type { ServiceStats } from '../../raft/stats.ts';
 import { addSuggestions } from '../failure.ts';
 import { queryKv } from './kv.ts';
 
+/** A request costs about as much as this many items. */
+const PAGE_ITEMS_PER_KEY = 50;
+
 type Reader = Pick<RaftClient, 'query'>;
 type Capacity = NonNullable<ServiceStats['state']>;
 
@@ -81,9 +84,12 @@ export async function countExistingKeys(client: Reader, puts: ReadonlyMap<string
 async function* listExistingItems(client: Reader, puts: ReadonlyMap<string, Put>): AsyncGenerator<KvListItem> {
   const prefix = findCommonPrefix(puts.keys());
   const keys = [...puts.keys()].sort();
-  let lastKey = '';
+  let [lastKey, lastPosition] = ['', 0];
   for (const [position, key] of keys.entries()) {
-    for (let limit = keys.length - position; lastKey < key; limit *= 4) {
+    if (key <= lastKey) continue;
+    // Pages stay small while they pass few of the import's keys.
+    let limit = Math.min(keys.length - position, PAGE_ITEMS_PER_KEY * Math.max(1, position - lastPosition));
+    for (lastPosition = position; lastKey < key; limit *= 4) {
       const after = [lastKey, computeKeyBefore(key)].sort()[1] || null;
       const query = { op: 'list', prefix, after, limit: Math.min(limit, LIST_ITEMS_MAX) } as const;
       const { items, more } = await queryKv(client, query, 'linearizable');

@@ -19,6 +19,8 @@ export const STATE_COMMAND = 'raft log state --json --secrets';
 const QUOTED_COMMANDS = Object.values(FORMATS).map(({ command }) => `"${command}"`);
 export const EXPORT_SUGGESTION = `Pass the complete output of ${QUOTED_COMMANDS.join(', ')} or "${STATE_COMMAND}".`;
 
+const CHANGE_TYPES: readonly unknown[] = ['put', 'delete', 'heartbeat'];
+
 export interface ReadOptions {
   readonly format?: Format | undefined;
   readonly isForced?: boolean | undefined;
@@ -134,13 +136,14 @@ function parseItem(record: JsonObject, implied: Format, options: ReadOptions): E
 /** Goes by the item's own fields, which survive when jq or PowerShell regroups the items. */
 function detectFormat(item: JsonObject): Format | undefined {
   if ('mod_revision' in item) return 'etcd';
-  if ('flags' in item || ('Flags' in item && 'Key' in item)) return 'consul';
+  if (typeof item.flags === 'number' || ('Flags' in item && 'Key' in item)) return 'consul';
   return 'index' in item ? 'raft' : undefined;
 }
 
-/** No export of a state has these fields. */
+/** Each of our changes has an index, and beside it a field that no exported key has. `Events` is etcd's watch. */
 function isChange(record: JsonObject): boolean {
-  return 'op' in record || 'term' in record || 'Events' in record || record.type === 'put' || record.type === 'delete';
+  const hasChangeField = 'op' in record || 'term' in record || CHANGE_TYPES.includes(record.type);
+  return 'Events' in record || ('index' in record && hasChangeField);
 }
 
 /** Importing the changes would miss their transactions, expiries and deadlines. */

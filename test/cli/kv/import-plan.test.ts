@@ -26,7 +26,7 @@ it.each<[string, readonly unknown[]]>([
   ['etcd, item by item', ETCD],
   ['Consul', [CONSUL]],
   ['Consul, item by item', CONSUL],
-  ['your own, as an array', [PAIRS.map(([key, value]) => ({ key, value, type: 'string' }))]],
+  ['your own, as an array', [PAIRS.map(([key, value]) => ({ key, value, term: 'fall', flags: ['beta'] }))]],
   ['Consul, over HTTP', [CONSUL.map(({ key, value }) => ({ Key: key, Flags: 0, Value: value, Session: 'a' }))]],
   ['Consul, in mixed case', [CONSUL.map(({ value, ...item }) => ({ ...item, VALUE: value }))]],
   ['Consul, with line breaks', [CONSUL.map((item) => ({ ...item, value: item.value?.replace(/.../g, '$&\r\n') }))]],
@@ -46,6 +46,7 @@ it.each([
   { index: 5, term: 1, kind: 'put', op: 'put', key: 'a', value: '1' },
   { index: 5, type: 'put', key: 'a', value: '1' },
   { index: 5, type: 'delete', key: 'a', value: null },
+  { index: 5, type: 'heartbeat' },
   { Header: {}, Events: [] },
 ])('refuses the change %j in any format, and names log state', (change) => {
   for (const format of [undefined, 'raft'] as const)
