@@ -54,7 +54,7 @@ describe('--help', () => {
 
     expect(page.split(summary)).toEqual(['', expect.stringMatching(/^\n\nUSAGE\n( .*\n)+\nEXAMPLES\n/)]);
     expect(texts.filter((text) => !removeLayout(page).includes(removeLayout(text)))).toEqual([]);
-    for (const flag of flags) expect(page).toMatch(new RegExp(`^ +(-\\w, )?--${flag.name}[=\\s]`, 'm'));
+    for (const flag of flags) expect(page).toMatch(new RegExp(`^ +(-\\w, )?--(\\[no-\\])?${flag.name}[=\\s]`, 'm'));
   });
 
   it('begins with the common flags, and groups a flag by its meaning in the command', async () => {

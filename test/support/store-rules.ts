@@ -98,7 +98,11 @@ export class StoreRules {
     }
     const count = this.getCount(key) + (change.by ?? 1);
     const isPermanent = (item?.expiresAtMs ?? item?.lease) === undefined;
-    this.write(key, String(count), item === undefined ? given : isPermanent ? { expiresAtMs } : item);
+    this.write(
+      key,
+      String(count),
+      item === undefined ? given : isPermanent ? { expiresAtMs: this.#findDeadline(change) } : item,
+    );
     return count;
   }
 
