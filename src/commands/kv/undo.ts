@@ -1,7 +1,6 @@
 import * as Flags from '@oclif/core/flags';
 import { BaseCommand, prose } from '../../cli/base-command.ts';
 import { withClient } from '../../cli/cluster/find-cluster.ts';
-import { addSuggestions } from '../../cli/failure.ts';
 import { requiredArgument } from '../../cli/flags/arguments.ts';
 import { requestFlags } from '../../cli/flags/flags.ts';
 import { parseRange } from '../../cli/flags/parse-values.ts';
@@ -9,12 +8,14 @@ import { escapeLineIfTty } from '../../cli/io/terminal.ts';
 import { BulkWrite } from '../../cli/kv/bulk-write.ts';
 import { describeSkippedKeys } from '../../cli/kv/kv.ts';
 import { chooseRemoteLog } from '../../cli/log/remote-log.ts';
+import { createNotKvStoreError } from '../../client/kv-response.ts';
+import { NewerVersionError } from '../../inspect/log/replay/replay.ts';
 import { planUndo } from '../../inspect/tools/history/plan-undo.ts';
 import { requirePresent } from '../../lib/assert.ts';
 import { RaftError } from '../../lib/errors.ts';
 import { INDEX_MAX } from '../../lib/limits.ts';
 import { pluralize } from '../../lib/text/pluralize.ts';
-import { suggest } from '../../lib/text/suggestion.ts';
+import { WrongMachineError } from '../../raft/model/machine-name.ts';
 
 export class KvUndo extends BaseCommand {
   static override summary = 'Put back the keys that an earlier command has changed.';
@@ -45,11 +46,7 @@ that have changed since, or that had a lease. A range covers only the entries fr
     const { location, writerStatus } = await log.stage();
     const range = [first, last === INDEX_MAX ? Infinity : last] as const;
     const { changes, conditions, skipped } = await planUndo(location, range, { writerStatus, nowMs: Date.now() }).catch(
-      (error: unknown) => {
-        if (!(error instanceof RaftError) || error.code !== 'unsupported') throw error;
-        const read = suggest('log state', ['BACKUP', { at: first - 1, prefix: 'PREFIX', json: true }]);
-        throw addSuggestions(error, [`A backup has the old values: ${read} | ${suggest('kv import', ['-'])}`]);
-      },
+      explainPlanError,
     );
     const write = new BulkWrite('Restored', (key) => requirePresent(conditions.get(key), 'a condition'));
     if (isDryRun) for (const { op, key } of changes) this.print(`${op} ${escapeLineIfTty(key)}`);
@@ -62,10 +59,23 @@ that have changed since, or that had a lease. A range covers only the entries fr
     for (const key of changed) this.print(`Skipped ${escapeLineIfTty(key)}, which has changed since.`);
     this.print([...describeSkippedKeys(skipped.leased, 'lease'), ...describeSkippedKeys(skipped.expired, 'expired')]);
     const keys = changes.length - write.skippedKeys.length;
+    for (const key of skipped.large) this.print(`Skipped ${escapeLineIfTty(key)}, whose old value is too large.`);
     this.printResult(
       { keys, ...skipped, changed, dryRun: isDryRun, ...write.indexes },
       () => `${isDryRun ? 'Without --dry-run, this undoes' : 'Undid'} the change of ${pluralize(keys, 'key')}.`,
     );
     this.note(write.suggestUndo());
   }
+}
+
+/** The advice of the log tools is about their own flags. */
+function explainPlanError(error: unknown): never {
+  if (error instanceof WrongMachineError) throw createNotKvStoreError();
+  if (!(error instanceof RaftError) || error.code !== 'unsupported' || error instanceof NewerVersionError) throw error;
+  throw new RaftError('unsupported', 'The log no longer has the state before that entry. Nothing was changed.', {
+    suggestions: [
+      'To get the old values from a backup, see "Undo a wrong change or delete" in docs/troubleshooting.md.',
+    ],
+    cause: error,
+  });
 }

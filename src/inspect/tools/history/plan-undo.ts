@@ -1,6 +1,8 @@
 // Finds the writes that put back what a command has changed, by replaying the log.
 
 import { createUsageError } from '../../../lib/errors.ts';
+import { COMMAND_BYTES_MAX } from '../../../lib/limits.ts';
+import { encodeKvRequest } from '../../../machines/kv/protocol.ts';
 import { decodePayload } from '../../../raft/model/entry.ts';
 import type { Condition, Write } from '../../../raft/model/transaction.ts';
 import { parseKvPayload } from '../../log/entry/expression/entry-values.ts';
@@ -11,15 +13,20 @@ export interface UndoPlan {
   readonly changes: readonly Extract<Write, { op: 'put' | 'delete' }>[];
   /** For each key of `changes`: holds while the key is as the command has left it. */
   readonly conditions: ReadonlyMap<string, Condition>;
-  /** The keys that stay as they are: others have changed them, they had a lease, or they would have expired by now. */
-  readonly skipped: Readonly<Record<'changed' | 'leased' | 'expired', string[]>>;
+  /**
+   * The keys that stay as they are: others have changed them, they had a lease, they would have expired by now, or
+   * their old value leaves a command no room for its condition.
+   */
+  readonly skipped: Readonly<Record<'changed' | 'leased' | 'expired' | 'large', string[]>>;
 }
 
+/** A key before the command, after it, and at the end of the log. Undefined means absent. */
 interface WrittenKey {
   readonly old: NativeItem | undefined;
-  /** The index of the key's present value; undefined if it is absent. */
-  index: number | undefined;
-  hasChanged: boolean;
+  left?: NativeItem | undefined;
+  now?: NativeItem | undefined;
+  /** While it is absent: whether that is another client's doing. */
+  wasDeleted?: boolean;
 }
 
 /**
@@ -33,18 +40,28 @@ export async function planUndo(
 ): Promise<UndoPlan> {
   const changes: UndoPlan['changes'][number][] = [];
   const conditions = new Map<string, Condition>();
-  const skipped: UndoPlan['skipped'] = { changed: [], leased: [], expired: [] };
-  for (const [key, { old, index, hasChanged }] of await traceWrites(location, range, options)) {
+  const skipped: UndoPlan['skipped'] = { changed: [], leased: [], expired: [], large: [] };
+  for (const [key, { old, left, now, wasDeleted }] of await traceWrites(location, range, options)) {
     const isExpired = (old?.expiresAtMs ?? Infinity) <= options.nowMs;
-    if (hasChanged) skipped.changed.push(key);
+    const condition = now === undefined ? { key, exists: false } : { key, index: now.index };
+    conditions.set(key, condition);
+    if (isSameItem(old, now)) continue;
+    // Values are compared, so that commands can be undone in reverse order, such as an import and its repetition.
+    if (now === undefined ? wasDeleted : !isSameItem(left, now)) skipped.changed.push(key);
     else if (old?.lease !== undefined && old.ttlMs === undefined) skipped.leased.push(key);
-    else if (old !== undefined && !isExpired)
-      changes.push({ op: 'put', key, value: old.value, expiresAtMs: old.expiresAtMs, ttlMs: old.ttlMs });
-    else if (index !== undefined) changes.push({ op: 'delete', key });
-    else if (isExpired) skipped.expired.push(key);
-    conditions.set(key, index === undefined ? { key, exists: false } : { key, index });
+    else if (old !== undefined && !isExpired) {
+      const put = { op: 'put', key, value: old.value, expiresAtMs: old.expiresAtMs, ttlMs: old.ttlMs } as const;
+      const bytes = encodeKvRequest({ op: 'txn', conditions: [condition], changes: [put] }).length;
+      if (now !== undefined && bytes > COMMAND_BYTES_MAX) skipped.large.push(key);
+      else changes.push(put);
+    } else if (now !== undefined) changes.push({ op: 'delete', key });
+    else skipped.expired.push(key);
   }
   return { changes, conditions, skipped };
+}
+
+function isSameItem(a: NativeItem | undefined, b: NativeItem | undefined): boolean {
+  return a?.value === b?.value && a?.expiresAtMs === b?.expiresAtMs && a?.lease === b?.lease;
 }
 
 async function traceWrites(location: LogLocation, [first, last]: readonly [number, number], options: ReplayOptions) {
@@ -67,16 +84,18 @@ async function traceWrites(location: LogLocation, [first, last]: readonly [numbe
     let isExpiry: boolean | undefined;
     for (const { key } of [...effect.changes, ...(effect.touched ?? [])]) {
       const item = replay.findItem(key);
-      if (isOwn) written.getOrInsert(key, { old: oldItems.get(key), index: undefined, hasChanged: false });
+      if (isOwn) written.getOrInsert(key, { old: oldItems.get(key) });
       const record = written.get(key);
       if (record === undefined) {
         oldItems.set(key, item);
         continue;
       }
-      record.index = item?.index;
+      const previous = record.now;
+      record.now = item;
+      if (isOwn) record.left = item;
       // The expiry of the command's own value is nobody else's change.
       isExpiry ??= parseKvPayload(payload)?.op === 'expireKeys';
-      record.hasChanged ||= !isOwn && !isExpiry;
+      record.wasDeleted = !isOwn && !(isExpiry && isSameItem(record.left, previous));
     }
   }
   const lastIndex = replay.nextIndex - 1n;

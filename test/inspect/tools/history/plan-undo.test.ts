@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { locateLog } from '../../../../src/inspect/log/locate.ts';
 import { planUndo } from '../../../../src/inspect/tools/history/plan-undo.ts';
 import { concatBytes } from '../../../../src/lib/bytes.ts';
+import { COMMAND_BYTES_MAX } from '../../../../src/lib/limits.ts';
 import { encodeFrames } from '../../../../src/logfmt/frame.ts';
 import { encodePayload } from '../../../../src/raft/model/entry.ts';
 import { LEVEL_MAX } from '../../../../src/raft/model/level.ts';
@@ -53,16 +54,36 @@ it("leaves alone what others wrote between the command's entries, and what its c
   expect(changes).toEqual([remove('a'), put('b', 'meanwhile')]);
 });
 
-it('skips the keys that have changed since, even if they look the same again', async () => {
+it('skips the keys that have changed since', async () => {
   const { changes, skipped } = await plan(
     [3, Infinity],
-    [OTHER, put('gone', 'old')],
-    [OWN, txn(put('same', '1'), remove('gone'), put('touched', '1'))],
-    [OTHER, txn(put('same', '1'), put('gone', 'again'), { op: 'touch', key: 'touched', ttlMs: 9_000 })],
-    [OTHER, remove('gone')],
+    [OTHER, txn(put('gone', 'old'), put('expired', 'old'))],
+    [OWN, txn(put('other', '1'), remove('gone'), put('touched', '1'), put('expired', '1'))],
+    [OTHER, txn(put('other', '2'), put('gone', 'again'), { op: 'touch', key: 'touched', ttlMs: 9_000 })],
+    [OTHER, txn(remove('gone'), put('expired', '2', { ttlMs: 1 }))],
+    [OTHER, { op: 'expireKeys', keys: ['expired'], through: 5 }],
   );
 
-  expect([changes, skipped.changed.sort()]).toEqual([[], ['gone', 'same', 'touched']]);
+  expect([changes, skipped.changed.sort()]).toEqual([[], ['expired', 'gone', 'other', 'touched']]);
+});
+
+it('follows the undo of a later command, and passes over what is already undone', async () => {
+  const { changes, conditions, skipped } = await plan(
+    [3, 3],
+    [OTHER, txn(put('a', 'old'), put('b', 'old'))],
+    [OWN, txn(put('a', 'new'), put('b', 'new'))],
+    [OTHER, put('a', 'newer')],
+    [OTHER, txn(put('a', 'new'), put('b', 'old'))],
+  );
+
+  expect([changes, conditions.get('a'), skipped.changed]).toEqual([[put('a', 'old')], { key: 'a', index: 5 }, []]);
+});
+
+it('skips a value that leaves no room for its condition', async () => {
+  const large = put('a', 'x'.repeat(COMMAND_BYTES_MAX - 40));
+  const { changes, skipped } = await plan([3, 3], [OTHER, large], [OWN, txn(put('a', '1'), put('b', '1'))]);
+
+  expect([changes, skipped.large]).toEqual([[remove('b')], ['a']]);
 });
 
 it('brings back no key whose deadline has passed, but one that expired through the command', async () => {
