@@ -80,3 +80,25 @@ it('frees space before it uses it', async () => {
 
   expect([...(await arrange([put('a', 90), put('b')], machine.stateBytes))]).toEqual([put('b'), put('a', 90)]);
 });
+
+it.each([
+  [1, '€€'],
+  [7, '€'],
+])('writes a single key only if its condition holds (index %i)', async (index, value) => {
+  const { machine, client } = createStore(put('a'));
+  await new BulkWrite('Restored', (key) => ({ key, index })).send(client, [put('a', 2)]);
+
+  expect(machine.items.get('a')?.value).toBe(value);
+});
+
+it('below the level of deadlines, sends a transaction for each TTL', async () => {
+  const { machine, client } = createStore(put('gone'));
+  const oldClient = Object.assign(client, { leader: async () => {} });
+  const write = new BulkWrite('Restored');
+  await write.sendChanges(oldClient, [put('a'), { ...put('b'), ttlMs: 9_000 }, { op: 'delete', key: 'gone' }], 3);
+
+  expect([...machine.items.values()].map(({ key, index }) => [key, index])).toEqual([
+    ['a', 2],
+    ['b', 3],
+  ]);
+});

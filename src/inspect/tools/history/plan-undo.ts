@@ -78,7 +78,7 @@ async function traceWrites(location: LogLocation, [first, last]: readonly [numbe
     recordOldItems();
     if (frame.index < first) continue;
     const payload = decodePayload(frame.command);
-    const entrySession = payload.kind === 'session' && 'place' in payload ? payload.place.session : undefined;
+    const entrySession = 'place' in payload ? payload.place.session : undefined;
     if (frame.index === BigInt(first)) session = entrySession;
     const isOwn = frame.index <= last && (frame.index === BigInt(first) || (session && entrySession === session));
     let isExpiry: boolean | undefined;
