@@ -26,8 +26,8 @@ export interface StartupSettings {
   readonly join?: JoinOptions | undefined;
   /** Set once a join as a learner is finished, so that `--auto-join` does not take it for an interrupted one. */
   readonly hasJoinedAsLearner?: true | undefined;
-  /** Set if the last start ran the key-value store's own rules. A subclass with others has the same `machine`. */
-  readonly hasStoreRules?: true | undefined;
+  /** For the machine `kv`: false for good once a subclass with other rules has run here, which has the same name. */
+  readonly hasStoreRules?: boolean | undefined;
   /** Default: no TLS and no access control. */
   readonly tls?: NodeTlsSettings | undefined;
   /** Whether other hosts may connect without TLS (`--insecure`). Saved only so that a restart needs no flag. */

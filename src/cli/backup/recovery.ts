@@ -9,6 +9,7 @@ import { createUsageError, toRaftError } from '../../lib/errors.ts';
 import { detectPod } from '../../lib/sys/container.ts';
 import { suggest } from '../../lib/text/suggestion.ts';
 import { keepCopy } from '../../node/membership/kept-copies.ts';
+import { readStartupSettings } from '../../node/startup-settings.ts';
 import { type Examination, isWorking, planRecoverySteps } from '../../operate/advice/recovery-planner.ts';
 import type { Step } from '../../operate/advice/steps.ts';
 import { wordStep } from '../../operate/advice/wording.ts';
@@ -46,6 +47,13 @@ export interface LoadedRecoveryPlan {
   readonly displaced?: string | undefined;
   /** Set if the recovery needs `--force`. */
   readonly objection?: Objection | undefined;
+}
+
+/** Returns a warning if the survivor may run the store, but a recovery cannot be sure enough to raise its index. */
+export async function describeTokenRisk({ name, directory, machine = 'kv' }: Survivor): Promise<string | undefined> {
+  const settings = await readStartupSettings(directory).catch(() => undefined);
+  if (machine !== 'kv' || settings?.hasStoreRules !== undefined) return undefined;
+  return `A recovery of ${name} may reuse fencing tokens, because it has not recorded which state machine it runs. To prevent that, first start it in the usual way with this release, and stop it. That needs no quorum.`;
 }
 
 /** Plans a recovery from the named nodes or data directories, or else from all local nodes that have had data. */

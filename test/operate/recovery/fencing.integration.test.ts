@@ -1,4 +1,7 @@
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
+import { describeTokenRisk } from '../../../src/cli/backup/recovery.ts';
 import { KvMachine, startNode } from '../../../src/index.ts';
 import { readPredecessorIn, readSurvivor } from '../../../src/operate/recovery/read-survivor.ts';
 import { recoverNode } from '../../../src/operate/recovery/recover-node.ts';
@@ -17,12 +20,23 @@ it('a recovery keeps what a subclass of the store has made of its own commands',
   await using before = await startNode({ ...options, machine: () => new Shouting() });
   await before.client.put('greeting', 'hello', PATIENT);
   await before.stop();
+  await (await startNode(options)).stop();
 
   const survivor = await readSurvivor('node', options.dataDir);
   await recoverNode(survivor, 'recovered', String(survivor.lastIndex));
 
   await using after = await startNode({ ...options, machine: () => new Shouting() });
   expect(await after.client.get('greeting', PATIENT)).toBe('HELLO');
+});
+
+it('a recovery warns of reused tokens until the node has recorded its machine', async () => {
+  const options = { dataDir: temporaryDirectory(), listen: '127.0.0.1:0' };
+  await (await startNode(options)).stop();
+  const survivor = await readSurvivor('node', options.dataDir);
+  expect(await describeTokenRisk(survivor)).toBeUndefined();
+
+  await rm(join(options.dataDir, 'startup.json'));
+  expect(await describeTokenRisk(survivor)).toContain('may reuse fencing tokens');
 });
 
 it('a recovery keeps keys and locks, and reuses no fencing token or lease id', async () => {
