@@ -138,9 +138,10 @@ async function logRemoval(options: NodeOptions, removal: RaftError, isLocal: boo
 
 /** `raft node rejoin` needs `--server` unless the directory has initial members. The hosts in `--join` may be gone. */
 async function suggestRejoin(options: NodeOptions): Promise<string> {
-  const { listRecordedMemberUrls, readRecordedPeers } = await import('../../node/membership/find-cluster.ts');
+  const { readRecordedPeers } = await import('../../node/membership/find-cluster.ts');
   const recorded = await readRecordedPeers(options.dataDir, options);
-  const servers = listRecordedMemberUrls(recorded).join(',') || 'URL-OF-A-MEMBER';
+  // A snapshot's members are older, and a client refuses a list of mostly former ones.
+  const servers = recorded.logUrls.join(',') || recorded.snapshotUrls.join(',') || 'URL-OF-A-MEMBER';
   return suggest('node rejoin', [
     { 'data-dir': options.dataDir, server: recorded.initialUrls.length === 0 && servers },
   ]);
