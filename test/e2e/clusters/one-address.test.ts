@@ -241,11 +241,12 @@ describe.concurrent('a laptop with one address of a cluster without TLS', () => 
     const [before] = await local.statuses();
     const laptop = await openLaptop(atEnd, cluster, 'a follower', local);
     // The status cannot tell this cluster from one that has replaced a member.
-    expect(await laptop.start('status').ended).toMatchObject({
-      code: 78,
-      stdout: expect.stringContaining('Two clusters'),
-    });
-    for (const [id, run] of Object.entries(ADMINISTRATION)) if (id !== 'status') await run(laptop);
+    for (const line of ['status', 'top --once'])
+      expect(await laptop.start(line).ended).toMatchObject({
+        code: 78,
+        stdout: expect.stringContaining('Two clusters'),
+      });
+    for (const [id, run] of Object.entries(ADMINISTRATION)) if (id !== 'status' && id !== 'top') await run(laptop);
     expect(await local.statuses()).toMatchObject([{ lastIndex: before?.lastIndex }]);
   });
 

@@ -89,7 +89,7 @@ describe('a restore of keys', () => {
     expect(await restore('--prefix', '', '--to', url, '--yes')).toMatchObject({
       code: 0,
       stdout: expect.stringMatching(/Restored .* \([\d-]+ [\d:]+ \+02:00\), /),
-      stderr: '',
+      stderr: expect.stringMatching(/^To undo this:\n.*\n$/),
     });
     expect(await restore('--prefix', '', '--to', url)).toMatchObject({ code: 0 });
   });

@@ -10,7 +10,7 @@ import { startRaft } from '../commands/runner.ts';
 
 const ROUND_TRIP_MS = 600;
 
-/** The arguments of each command that can run beside the others. `LEADER` and `OTHER` stand for nodes. */
+/** The arguments of each command that can run beside the others. `LEADER` and `OTHER` stand for nodes, and `INDEX` for a write. */
 const ARGUMENTS: Record<string, readonly string[]> = {
   'node:may-stop': ['OTHER'],
   'leader:transfer': ['LEADER'],
@@ -42,6 +42,7 @@ const ARGUMENTS: Record<string, readonly string[]> = {
   'kv:put': ['a', '1'],
   'kv:touch': ['color', '--ttl', '1h'],
   'kv:txn': ['--put', 'b=1'],
+  'kv:undo': ['INDEX', '--dry-run'],
   'kv:usage': [],
   command: ['put c 1'],
   query: ['get color'],
@@ -59,6 +60,7 @@ async function startCluster(atEnd: AtEnd): Promise<RealCluster> {
   const authority = await CertificateAuthority.create(join(temporaryDirectory(atEnd), 'tls'));
   const cluster = await RealCluster.start(3, authority, { ...withElectionTimeout(3_000), atEnd });
   await cluster.client.put('color', 'blue');
+  await cluster.client.put('mistake', '1');
   return cluster;
 }
 
@@ -67,13 +69,15 @@ async function openLaptop(cluster: RealCluster, atEnd: AtEnd) {
   const leader = await cluster.leader();
   const followers = cluster.nodes.filter((node) => node !== leader);
   const [follower, other] = [requirePresent(followers[0], 'a follower'), requirePresent(followers[1], 'another')];
+  const mistake = await cluster.client.getItem('mistake');
   const urls = cluster.nodes.map(({ url }) => url);
   const link = await openSlowLink(follower.url, urls, { roundTripMs: ROUND_TRIP_MS, connectMs: ROUND_TRIP_MS });
   atEnd(() => link[Symbol.dispose]());
   const options = { cwd: temporaryDirectory(atEnd), input: '{"key":"size","value":"1"}' };
   const flags = [link.flag, `--tls=${cluster.credentials?.files.join(',')}`];
   const start = (id: string, args: readonly string[], env: Record<string, string> = link.env) => {
-    const named = args.map((each) => each.replace('LEADER', leader.name).replace('OTHER', other.name));
+    const names: Record<string, string> = { LEADER: leader.name, OTHER: other.name, INDEX: String(mistake?.index) };
+    const named = args.map((each) => names[each] ?? each);
     const started = lastStart.then(async () => {
       const command = startRaft([...id.split(':'), ...flags, ...named], { ...options, env });
       atEnd(() => void command.child.kill('SIGKILL'));
