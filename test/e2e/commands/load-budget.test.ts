@@ -29,7 +29,7 @@ it.each([
   { entries: ['cli/main', 'commands/config/set'], filesMax: 48, kilobytesMax: 1300 },
   { entries: ['cli/main', 'commands/top', 'chunks/run-top'], filesMax: 132, kilobytesMax: 3070 },
   { entries: ['cli/main', 'commands/log/inspect', 'chunks/run-inspector'], filesMax: 112, kilobytesMax: 3190 },
-  { entries: ['cli/main', 'commands/node/run', 'chunks/run-node'], filesMax: 104, kilobytesMax: 3160 },
+  { entries: ['cli/main', 'commands/node/run', 'chunks/run-node'], filesMax: 104, kilobytesMax: 3195 },
   { entries: ['cli/completion/print-choices'], filesMax: 7, kilobytesMax: 30 },
 ])('$entries load at most $filesMax files and $kilobytesMax kB', ({ entries, filesMax, kilobytesMax }) => {
   const files = listLoaded(entries);

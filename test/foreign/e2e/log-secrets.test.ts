@@ -96,7 +96,8 @@ it('a masked row says so, has no value, and is not imported', async () => {
     expect(masked.flatMap((row) => row.value ?? row.base64 ?? row.command ?? [])).toEqual([]);
 
     const imported = await raft(['kv', 'import', '-', '--server', node.url], { input: stdout });
-    expect(imported).toMatchObject({ code: 2, stderr: expect.stringContaining('its value is masked') });
+    const reason = args[0] === 'state' ? 'its value is masked' : 'is a change';
+    expect(imported).toMatchObject({ code: 2, stderr: expect.stringContaining(reason) });
   }
   expect(await node.client.list('', { timeoutMs: 60_000 })).toEqual(new Map());
   expect(await raft(['log', 'state', CONSUL, '--value', 'app/db_password'])).toMatchObject({ code: 2, stdout: '' });
