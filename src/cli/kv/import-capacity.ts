@@ -17,7 +17,7 @@ import { addSuggestions } from '../failure.ts';
 import { queryKv } from './kv.ts';
 
 /** A request costs about as much as this many items. */
-const PAGE_ITEMS_PER_KEY = 50;
+const PAGE_ITEMS_PER_KEY = 300;
 
 type Reader = Pick<RaftClient, 'query'>;
 type Capacity = NonNullable<ServiceStats['state']>;
